@@ -3,9 +3,6 @@ import type { SinkDefinition } from "./resource.ts"
 
 export const isWebhook = ({ module }: SinkDefinition): boolean => module === "webhook"
 
-/** Whether a sink is a webhook that gives up a delivery after its retries, instead of keeping it in the database. */
-export const isMemoryWebhook = (sink: SinkDefinition): boolean => isWebhook(sink) && sink.buffer === "MEMORY"
-
 /**
  * Whether a sink is a signed webhook without the key `resets`. Its receiver probably uses `receive`, which handles resets.
  * `resets: false` is a decision, and so does not count.

@@ -10,7 +10,7 @@ import type { LetterSelection } from "../history/replays/selection.ts"
 export type { DiscardOptions, LetterFilter, LetterSelection, NoReplay, ReplayCounts, ReplayOptions }
 
 /** A delivery that failed permanently or used up its retries. It is kept until it is replayed or discarded. */
-export interface DeadLetter extends Omit<DeadLetterRow, "cause"> {
+export interface DeadLetter extends Omit<DeadLetterRow, "cause" | "autoReplay"> {
   /** The dead letter's id, which is opaque and stable. */
   readonly id: string
   readonly replayable: boolean

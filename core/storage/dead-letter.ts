@@ -1,10 +1,10 @@
 import type { Cursor } from "../model/cursor.ts"
 
 /**
- * Why a delivery is dead, which decides what sends it again.
+ * Why a delivery is dead, which decides what sends it again. A payment may also have `autoReplay`, whatever its cause.
  *
  * - `transient`: it used up its retries. A retraction is resent on a timer.
- * - `permanent`: only an operator sends it again.
+ * - `permanent`: it gets no retries.
  * - `secret:TIME`: the receiver refused the `file:` secrets that were read at this ISO time. It is sent again with later ones.
  */
 export type DeadCause = "transient" | "permanent" | `secret:${string}`
@@ -24,6 +24,8 @@ export interface DeadLetterRow {
   readonly attempts: number
   readonly reason: string
   readonly cause: DeadCause
+  /** Set if it is replayed automatically. */
+  readonly autoReplay?: true
   readonly createdAt: number
   readonly payload: string | null
   /** Whether the match has been retracted since. */
@@ -79,6 +81,9 @@ export const kindsOf = ({ kind, ended }: Pick<LetterFilter, "kind" | "ended">): 
 /** Identifies a dead letter and gives its order and its `createdAt`. */
 export type DeadLetterKey = readonly [seq: number, died: number, createdAt: number]
 
+/** A dead letter that is replayed automatically, without its payload. */
+export type AutoReplayKey = Pick<DeadLetterRow, "seq" | "died" | "kind" | "monitor">
+
 /** A retraction that is a dead letter. */
 export interface DeadRetraction {
   readonly seq: number
@@ -88,6 +93,8 @@ export interface DeadRetraction {
   readonly life: number
   readonly reason: string
   readonly cause: DeadCause
+  /** Set if it is replayed automatically. */
+  readonly autoReplay?: true
   /**
    * The match's payload. As in a `DeliveryRow`, it is empty unless the match resolved or escalated an alert, or has an
    * `incident`.

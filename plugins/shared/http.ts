@@ -89,6 +89,7 @@ export const outcomeOfStatus = (status: number, reason: string, wait: number | n
   if (status === 429 || (status === 503 && wait !== null)) return new RateLimited({ reason, retryAfterMs: wait })
   if (status >= 500 || TRANSIENT_BELOW_500.has(status)) return new Transient({ reason })
   if (status === 401 || status === 403) return new Permanent({ reason, unauthorized: true })
+  if (status === 404 || status === 405) return new Permanent({ reason, notFound: true })
   if (status === 410) return new Permanent({ reason, gone: true })
   return status === 413 ? new TooLarge({ reason }) : new Permanent({ reason })
 }

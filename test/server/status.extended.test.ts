@@ -128,7 +128,7 @@ describe("blockwatcher status", () => {
       const paused = {
         action: "RESUME",
         text: "it is paused (by an operator)",
-        remedy: "Once its receiver works, resume it. Then replay any dead letters.",
+        remedy: "Once its receiver works, resume it. Then replay the dead letters that remain.",
       }
       assert.containSubset(yield* Effect.promise(async () => (await fetch(url, request)).json()), {
         data: { faults: [paused] },

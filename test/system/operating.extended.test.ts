@@ -5,7 +5,7 @@ import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { sql } from "../core/storage/backup/databases.ts"
 import { logs, makeInstallation } from "../core/storage/backup/installation.ts"
-import { DOWNGRADE_ONCE } from "../core/storage/downgrade.ts"
+import { downgradeToUnconfirmed } from "../core/storage/downgrade.ts"
 import { printed } from "../support/code-blocks.ts"
 import { postgresServer } from "../support/postgres-server.ts"
 import { graphql } from "../support/graphql.ts"
@@ -78,7 +78,7 @@ it.live(
         else if (line === "systemctl stop blockwatcher") assert.oneOf(yield* server.stop, [0, "SIGKILL"])
         else if (line.startsWith("export BLOCKWATCHER_DATABASE_URL=postgres:"))
           env["BLOCKWATCHER_DATABASE_URL"] = yield* postgres.database
-        else if (/^npm install .*\.tgz/.test(line)) sql(path, DOWNGRADE_ONCE)
+        else if (/^npm install .*\.tgz/.test(line)) sql(path, ...downgradeToUnconfirmed("sqlite"))
         else if (/^npm install .*OLD/.test(line)) {
           assert.lengthOf(sql(path, "SELECT * FROM mikro_orm_migrations"), 28)
         } else if (command === "printf" || command === "mv")

@@ -55,6 +55,7 @@ const MEANINGS: Readonly<Record<string, string>> = {
   sink_blocked: "a sink's deliveries wait until you correct the sink or its service",
   backlog_old: "a sink's oldest delivery has waited too long",
   dead_letters: "a sink has dead letters",
+  dead_letters_resent: "a sink has dead letters of payments, which are replayed automatically",
   dead_letters_unjudged: "a sink has dead letters for events that the monitor could not evaluate",
   dead_letters_ended: "a sink has dead letters that cannot be replayed",
   orphaned_matches: "a receiver may hold matches that a reorg has removed",

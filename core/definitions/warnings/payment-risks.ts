@@ -9,7 +9,7 @@ import { Context, Effect, References } from "effect"
 import { inWords } from "../../base/text.ts"
 import { confirmationsOn } from "../../model/confirmations.ts"
 import { levelsOf, type NetworkDefinition, type SinkDefinition } from "../../model/resource.ts"
-import { isMemoryWebhook, isWebhook, lacksResets } from "../../model/webhook.ts"
+import { isWebhook, lacksResets } from "../../model/webhook.ts"
 import type { PaymentScope } from "../../plugin/contract/source.ts"
 import { OUTBOX_SINK } from "../../storage/events.ts"
 import { idOf, type MonitorEntry } from "../catalog/monitor-table.ts"
@@ -44,21 +44,9 @@ interface PaymentMonitor {
 const namesOf = (monitors: ReadonlyArray<PaymentMonitor>): string => namedMonitors(monitors.map(({ id }) => id))
 
 const webhookRisks = (sink: SinkDefinition, monitors: ReadonlyArray<PaymentMonitor>): ReadonlyArray<PaymentRisk> => {
-  const subject = `sink "${sink.id}" gets the payments of ${namesOf(monitors)}`
-  const risks: Array<PaymentRisk> = []
-  if (isMemoryWebhook(sink)) {
-    risks.push({
-      level: "Info",
-      text: `${subject} and has the MEMORY buffer, so even a short outage of its receiver turns payments into dead letters, which you must replay. To let them wait instead, set buffer: DURABLE`,
-    })
-  }
-  if (lacksResets(sink)) {
-    risks.push({
-      level: "Warn",
-      text: `${subject}, is signed, and has no \`resets\`. After you restore a backup, a payment that a reorg has dropped can stay credited. Set resets: true if its receiver handles resets, as \`receive\` does. Otherwise set resets: false, and run \`blockwatcher reconcile\` after each restore`,
-    })
-  }
-  return risks
+  if (!lacksResets(sink)) return []
+  const text = `sink "${sink.id}" gets the payments of ${namesOf(monitors)}, is signed, and has no \`resets\`. After you restore a backup, a payment that a reorg has dropped can stay credited. Set resets: true if its receiver handles resets, as \`receive\` does. Otherwise set resets: false, and run \`blockwatcher reconcile\` after each restore`
+  return [{ level: "Warn", text }]
 }
 
 const anyTokenRisks = ({ id, entry, scope }: PaymentMonitor): ReadonlyArray<PaymentRisk> => {

@@ -1,11 +1,12 @@
 import { Cause, Effect, Exit, Fiber, type Tracer } from "effect"
+import { paymentIdOf } from "../../model/sink-event.ts"
 import { thrownText } from "../../plugin/guard/place.ts"
 import { type DeliveryError, Transient } from "../../plugin/contract/error.ts"
 import { inSpan, isTraced, type SpanOptions } from "../../plugin/tracing.ts"
 import type { SinkRuntime } from "../sinks/sink-handle.ts"
 import { isUnauthorized } from "../sinks/sink-secret.ts"
 import type { DeadCause } from "../../storage/dead-letter.ts"
-import type { DeliveryOutcome, Receipt } from "../../storage/storage.ts"
+import type { DeliveryOutcome, DeliveryRow, Receipt } from "../../storage/storage.ts"
 import { letterReason } from "../../storage/letter-reason.ts"
 
 /** The attempts of a delivery. The sender updates it as it goes, so that it also holds after an interruption. */
@@ -21,6 +22,8 @@ export interface Progress {
 export interface Death {
   readonly reason: string
   readonly cause: DeadCause
+  /** Set if the dead letter is to be replayed automatically. */
+  readonly autoReplay?: true
 }
 
 /** A delivery that failed permanently or used up its retries. */
@@ -49,7 +52,10 @@ export const GIVEN_UP = { _tag: "GivenUp" } as const
 
 /** The outcome of a row. `end` is null if it is delivered without an attempt. */
 export const outcomeOf = (seq: number, attempts: number, end: Death | Delivered | null): DeliveryOutcome => {
-  if (end !== null && "cause" in end) return { seq, state: "dead", attempts, reason: end.reason, cause: end.cause }
+  if (end !== null && "cause" in end) {
+    const { reason, cause, autoReplay } = end
+    return { seq, state: "dead", attempts, reason, cause, ...(autoReplay && { autoReplay }) }
+  }
   const receipt = end?.receipts?.get(seq)
   const outcome = { seq, state: "delivered", attempts, reason: null } as const
   return receipt === undefined ? outcome : { ...outcome, receipt }
@@ -81,6 +87,25 @@ export const deadOf = (failure: DeliveryError, { secret }: SinkRuntime): Dead =>
   const dead = { _tag: "Dead", reason: reasonOf(failure), failure } as const
   if (failure._tag === "Transient" || failure._tag === "RateLimited") return { ...dead, cause: "transient" }
   return { ...dead, cause: secret !== undefined && isUnauthorized(failure) ? secret.cause : "permanent" }
+}
+
+/** Whether a failure was about the receiver, which may therefore accept the same delivery later. */
+export const isAboutReceiver = ({ cause, failure }: Dead): boolean => {
+  if (failure?._tag !== "Permanent") return cause === "transient"
+  return failure.unauthorized === true || failure.notFound === true || failure.gone === true
+}
+
+/**
+ * Has a row that died through no fault of its own replayed automatically, if it is a payment or retracts one. A chat or
+ * pager keeps no balance, and a retraction that has used up its retries is the resender's.
+ */
+export const withAutoReplay = (
+  death: Death,
+  { kind, payload }: Pick<DeliveryRow, "kind" | "payload">,
+  runtime: SinkRuntime | null,
+): Death => {
+  if (paymentIdOf(payload) === undefined || runtime?.isDestination === true) return death
+  return kind === "retracted" && death.cause === "transient" ? death : { ...death, autoReplay: true }
 }
 
 /** The wait that a receiver asked for, in ms. */

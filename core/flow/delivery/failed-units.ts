@@ -15,7 +15,7 @@ import { counted } from "../../base/format.ts"
 import { Permanent } from "../../plugin/contract/error.ts"
 import { letterReason } from "../../storage/letter-reason.ts"
 import type { SinkRuntime } from "../sinks/sink-handle.ts"
-import { type Dead, isGone, reasonOf } from "./attempts.ts"
+import { type Dead, isAboutReceiver, isGone, reasonOf, withAutoReplay } from "./attempts.ts"
 import type { Run } from "./run.ts"
 import type { Sender } from "./sender.ts"
 import type { Settler } from "./settler.ts"
@@ -93,7 +93,7 @@ export const makeFailedUnits = ({ sink, isDurable, settler, sender, showError }:
     // If this unit has used up its retries, the units behind it are waiting for a failing sink.
     const isSinkHoldingUp = isTransient && run.hasUnitsAfterNext
     showError(isSinkHoldingUp ? dead.reason : null, unit)
-    yield* run.finish(() => dead)
+    yield* run.finish((row) => (isAboutReceiver(dead) ? withAutoReplay(dead, row, runtime) : dead))
     if (dead !== SINK_DOWN) yield* logDeadLetter(unit, dead.reason)
     yield* sender.pauseIfGone(dead, runtime)
     return isGone(dead) ? "start over" : "next unit"

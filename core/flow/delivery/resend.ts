@@ -4,7 +4,7 @@ import type { DeliveryError } from "../../plugin/contract/error.ts"
 import type { SinkRuntime } from "../sinks/sink-handle.ts"
 import type { DeadLetterRow, DeadRetraction } from "../../storage/dead-letter.ts"
 import type { DeliveryOutcome } from "../../storage/storage.ts"
-import { type Dead, deadOf, mayBlameAnother, outcomeOf } from "./attempts.ts"
+import { type Dead, deadOf, isAboutReceiver, mayBlameAnother, outcomeOf, withAutoReplay } from "./attempts.ts"
 import { envelopeOf, type Row } from "./envelope.ts"
 import { AttemptBatch, type SenderContext } from "./attempt-batch.ts"
 import type { SinkCalls } from "./sink-calls.ts"
@@ -55,7 +55,7 @@ export const makeResend = (sender: {
     runtime: SinkRuntime,
   ): Effect.fn.Return<Resent | Fewer, NetworkFault, Scope.Scope> {
     const scope = yield* Effect.scope
-    let offered: ReadonlyArray<DeadLetterRow> = []
+    let offered: ReadonlyArray<DeadLetterRow & Row> = []
     const attempt = Effect.gen(function* () {
       // Only in its turn, so that no operator waits for the sink's rate.
       yield* Scope.provide(
@@ -91,16 +91,18 @@ export const makeResend = (sender: {
     if (first === undefined) return answer
     if (offered.length > 1 && mayBlameAnother(answer)) return { fewer: Math.ceil(offered.length / 2) }
     const dead = deadOf(answer, runtime)
-    const outcome = outcomeOf(first.seq, first.attempts + 1, dead)
+    const death = isAboutReceiver(dead) ? withAutoReplay(dead, first, runtime) : dead
+    const outcome = outcomeOf(first.seq, first.attempts + 1, death)
     if (dead.cause === "transient") {
       yield* storage.replayed(owner, outcome)
       metrics.count("failedAttempts", 1, { sink })
       return answer
     }
     yield* settleLetter("retracted", outcome)
-    yield* Effect.logError(
-      `a resent retraction was refused: ${dead.reason}; fix the receiver, then call offerRetractions`,
-    ).pipe(Effect.annotateLogs({ sink, match: first.matchId }))
+    const remedy = death.autoReplay ? "fix the receiver" : "fix the receiver, then call offerRetractions"
+    yield* Effect.logError(`a resent retraction was refused: ${dead.reason}; ${remedy}`).pipe(
+      Effect.annotateLogs({ sink, match: first.matchId }),
+    )
     yield* pauseIfGone(dead, runtime)
     return 1
   }, Effect.scoped)

@@ -19,7 +19,7 @@ import type { Resend } from "./resend.ts"
  * retractions still gets matches. A match never overtakes a retraction of its own id.
  */
 export interface Resender {
-  /** Whether there is nothing to resend. */
+  /** Whether there is nothing to resend, and no match to hold back. */
   readonly isClear: () => boolean
   /** Returns a test for the ids of the matches that must not be sent until `before` has run for them. */
   readonly heldBack: () => (matchId: string) => boolean
@@ -34,6 +34,8 @@ export interface Resender {
     runtime: SinkRuntime,
     isLastAttempt: boolean,
   ) => Effect.Effect<DeliveryError | null, NetworkFault>
+  /** Holds back the matches with this id, and no others, during the replay of a retraction that would undo them. */
+  readonly holdBackDuring: <A, E>(matchId: string, replay: Effect.Effect<A, E>) => Effect.Effect<A, E>
   /** Reports that the sink accepted a match. */
   readonly matchDelivered: () => void
   /** Resends on a timer, for when no match comes. */
@@ -44,7 +46,7 @@ export interface Resender {
 const MAX_TOGETHER = 1_000
 
 /** The timer's delays. They are independent of the sink's policy, so that its return is noticed well within a minute. */
-const TIMER = { initialBackoffMs: 2_000, maxBackoffMs: 15_000 }
+export const RESEND_DELAYS = { initialBackoffMs: 2_000, maxBackoffMs: 15_000 }
 
 /**
  * How long matches may pass a failed retraction, as a multiple of the time that its attempt took. If a sink accepts
@@ -78,8 +80,10 @@ export const makeResender = (sink: string, resend: Resend, context: Context.Cont
   let acceptsMatches = false
   /** The time, in ms, until which such a sink gets matches without a retraction being tried first. */
   let skipUntil = 0
+  /** The retraction that is being replayed. A sink has one replay at a time. */
+  let replaying: { readonly matchId: string; readonly ended: Latch.Latch } | null = null
 
-  const isClear = () => loadedVersion === version && backlog.size === 0
+  const isClear = () => loadedVersion === version && backlog.size === 0 && replaying === null
 
   const load = Effect.gen(function* () {
     const loading = version
@@ -116,6 +120,7 @@ export const makeResender = (sink: string, resend: Resend, context: Context.Cont
 
   const before: Resender["before"] = Effect.fnUntraced(function* (matches, runtime, isLastAttempt) {
     const ids = new Set(matches.map(({ matchId }) => matchId))
+    if (replaying !== null && ids.has(replaying.matchId)) yield* replaying.ended.await
     const isOfSameMatch = ({ matchId }: DeadRetraction) => ids.has(matchId)
     const maySkip = acceptsMatches && (yield* Clock.currentTimeMillis) < skipUntil && loadedVersion === version
     if (maySkip && !backlog.values().some(isOfSameMatch)) return null
@@ -154,7 +159,7 @@ export const makeResender = (sink: string, resend: Resend, context: Context.Cont
       if (loadedVersion !== version) yield* exclusively(load)
       for (let rounds = 1; backlog.size > 0; rounds++) {
         const retryAfter = lastFailed === null ? null : retryAfterOf(lastFailed.error)
-        yield* Effect.sleep(retryDelayMs(TIMER, rounds, yield* Random.next, retryAfter))
+        yield* Effect.sleep(retryDelayMs(RESEND_DELAYS, rounds, yield* Random.next, retryAfter))
         yield* round(runtime)
       }
       yield* refreshed.await
@@ -165,13 +170,23 @@ export const makeResender = (sink: string, resend: Resend, context: Context.Cont
     isClear,
     heldBack: () => {
       const ids = new Set(backlog.values().map(({ matchId }) => matchId))
-      return (matchId) => loadedVersion !== version || ids.has(matchId)
+      return (matchId) => loadedVersion !== version || ids.has(matchId) || matchId === replaying?.matchId
     },
     refresh: () => {
       version++
       refreshed.openUnsafe()
     },
     before,
+    holdBackDuring: (matchId, replay) =>
+      Effect.acquireUseRelease(
+        Effect.sync(() => (replaying = { matchId, ended: Latch.makeUnsafe(false) })),
+        () => replay,
+        ({ ended }) =>
+          Effect.sync(() => {
+            replaying = null
+            ended.openUnsafe()
+          }),
+      ),
     matchDelivered: () => {
       acceptsMatches = backlog.size > 0
     },

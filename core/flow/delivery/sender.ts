@@ -12,6 +12,7 @@
  * If a drain begins during the wait after the first timeout, the result is `GivenUp`.
  */
 import { Clock, Context, Effect, Random, Semaphore } from "effect"
+import { Signal } from "../../base/signal.ts"
 import { type Retry, retryDelayMs } from "../../model/policy.ts"
 import { type NetworkFault, OwnedNetwork } from "../ownership/owned-network.ts"
 import type { DeliveryError } from "../../plugin/contract/error.ts"
@@ -38,6 +39,7 @@ import { makeResend } from "./resend.ts"
 import { makeResender, type Resender } from "./resender.ts"
 import { type Call, type CallOptions, makeSinkCalls, type SinkCalls } from "./sink-calls.ts"
 import { SinkReceipts } from "./sink-receipts.ts"
+import { ThrottleWindow } from "./throttle.ts"
 
 export interface SendOptions extends CallOptions {
   readonly retry: Retry
@@ -81,7 +83,11 @@ export interface Sender extends Pick<SinkCalls, "refresh" | "reset"> {
    * deliveries, so `send` cannot do this before its caller has the result.
    */
   readonly pauseIfGone: (dead: Dead, runtime: SinkRuntime) => Effect.Effect<void>
-  readonly resender: Pick<Resender, "refresh" | "run">
+  readonly resender: Pick<Resender, "refresh" | "run" | "holdBackDuring">
+  /** Notified when a dead letter with `autoReplay` is stored. */
+  readonly autoReplayStored: Signal
+  /** Counts the deliveries of the worker and the automatic replays together. Each pipeline gets a new one. */
+  throttleWindow: ThrottleWindow
   /** Runs a write that requeues dead retractions while none is being resent, which would then be sent twice. */
   readonly betweenResends: <A, E>(write: Effect.Effect<A, E>) => Effect.Effect<A, E>
   readonly receipts: Pick<SinkReceipts, "stored">
@@ -104,6 +110,7 @@ export const makeSender = (sink: string, context: Context.Context<OwnedNetwork>)
   const { owner, lease, storage, metrics, sinkHandle, onGone } = owned
   const handle = sinkHandle(sink)
   const receipts = new SinkReceipts(owned, sink)
+  const autoReplayStored = new Signal()
   const senderContext = { owned, receipts, services: context }
   const calls = makeSinkCalls(sink, senderContext, clock)
 
@@ -227,6 +234,7 @@ export const makeSender = (sink: string, context: Context.Context<OwnedNetwork>)
   const settleLetter: Sender["settleLetter"] = Effect.fnUntraced(function* (kind, outcome) {
     const isWritten = yield* storage.replayed(owner, outcome)
     if (outcome.receipt !== undefined) receipts.stored(outcome.receipt)
+    if (outcome.autoReplay) autoReplayStored.notify()
     if (isWritten) metrics.count("deliveries", 1, { sink, kind, outcome: outcome.state })
     return isWritten
   })
@@ -249,6 +257,8 @@ export const makeSender = (sink: string, context: Context.Context<OwnedNetwork>)
     settleLetter,
     pauseIfGone,
     resender,
+    autoReplayStored,
+    throttleWindow: new ThrottleWindow(),
     betweenResends: resending.withPermits(1),
     receipts,
   }

@@ -86,6 +86,7 @@ export const makeSettler = Effect.fnUntraced(function* (
     yield* storage.settle(owner, { outcomes, offered: [] })
     for (const { item, outcome } of group) {
       if (outcome.state === "dead" && item.row.kind === "retracted") senders.of(item.row.sink).resender.refresh()
+      if (outcome.autoReplay) senders.of(item.row.sink).autoReplayStored.notify()
       if (outcome.receipt !== undefined) senders.of(item.row.sink).receipts.stored(outcome.receipt)
     }
     rows.written += group.length

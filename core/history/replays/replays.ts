@@ -2,9 +2,11 @@ import { Effect, Exit, Fiber, Latch, Option, type Scope, Semaphore } from "effec
 import type { AttemptPolicy } from "../../flow/delivery/attempt-policy.ts"
 import {
   type Dead,
+  type Death,
   type Delivered,
   type DeliveryResult,
   GIVEN_UP,
+  isAboutReceiver,
   outcomeOf,
   type Progress,
 } from "../../flow/delivery/attempts.ts"
@@ -23,7 +25,7 @@ export type Replayed =
   /** The dead letter is removed. */
   | { readonly _tag: "Delivered" }
   /** It is kept, with the new reason and all its attempts. */
-  | { readonly _tag: "Dead" }
+  | { readonly _tag: "Dead"; readonly autoReplay?: true }
   /** There was no outcome, and it is unchanged. */
   | { readonly _tag: "Left"; readonly reason: string }
   /** It does not exist or cannot be replayed. */
@@ -39,10 +41,13 @@ export interface Replays {
    * caller is interrupted.
    */
   readonly send: (letter: Letter, policy: AttemptPolicy) => Effect.Effect<Replayed, NetworkFault>
+  /** Like `send`, for a dead letter with `autoReplay`, which may also be a retraction. */
+  readonly sendAutomatically: Replays["send"]
+  /** Whether `send` is replaying a dead letter. */
   readonly isUnderWay: (seq: number) => boolean
   /**
-   * Runs `take`, which removes dead letters, with those of `seqs` that are not being replayed. Their replays wait until
-   * it ends.
+   * Runs `take`, which removes dead letters, with those of `seqs` that `send` is not replaying. Their replays wait until
+   * it ends. It first waits for their automatic replays, so that an operator's discard skips no payment unnoticed.
    */
   readonly holding: <A, E>(
     seqs: ReadonlyArray<number>,
@@ -84,15 +89,25 @@ const sinkDown = (sink: string): string =>
 const retractionFirst = (sink: string): string =>
   `sink "${sink}" has an undelivered retraction of this match from an earlier reorganisation; replay it after that is sent`
 
+/**
+ * What a failed replay stores. It never sets `autoReplay`, because an operator may have credited a dead letter without it
+ * by hand. A retraction keeps its cause: as a `transient` one, it would hold up later matches.
+ */
+const deathAfterReplay = (letter: DeadLetterRow, dead: Dead): Death => ({
+  reason: dead.reason,
+  cause: letter.kind === "retracted" ? letter.cause : dead.cause,
+  ...(letter.autoReplay && isAboutReceiver(dead) && { autoReplay: true }),
+})
+
 export const makeReplays = Effect.fnUntraced(function* (
   replayToActions: (outcome: DeliveryOutcome) => Effect.Effect<boolean, NetworkFault>,
 ): Effect.fn.Return<Replays, never, Scope.Scope | DeliveryServices> {
   const storage = yield* Storage
-  const { network, sinkHandle } = yield* OwnedNetwork
+  const { network, owner, sinkHandle } = yield* OwnedNetwork
   const senders = yield* Senders
   const scope = yield* Effect.scope
   const mutexes = new Map<string, Semaphore.Semaphore>()
-  const inFlight = new Set<number>()
+  const inFlight = new Map<number, { readonly isAutomatic: boolean; readonly over: Latch.Latch }>()
   const holds = new Set<{ readonly seqs: ReadonlySet<number>; readonly over: Latch.Latch }>()
   const idle = Latch.makeUnsafe(true)
   const resumed = Latch.makeUnsafe(true)
@@ -127,7 +142,7 @@ export const makeReplays = Effect.fnUntraced(function* (
     // Constant across attempts, so that the receiver can distinguish a retry from another replay.
     const nonce = crypto.randomUUID()
     // The retraction of an earlier life may have failed a moment ago, or under another owner.
-    if (letter.life > 1) sender.resender.refresh()
+    if (letter.kind === "match" && letter.life > 1) sender.resender.refresh()
     while (!draining.isBegun) {
       const { runtime, changed } = handle
       const retry = runtime === null || handle.paused !== null ? null : policy.next(runtime)
@@ -155,7 +170,7 @@ export const makeReplays = Effect.fnUntraced(function* (
     return GIVEN_UP
   })
 
-  const settle = ({ seq, sink, kind, attempts: earlier }: DeadLetterRow, made: number, end: Dead | Delivered) =>
+  const settle = ({ seq, sink, kind, attempts: earlier }: DeadLetterRow, made: number, end: Death | Delivered) =>
     senders.of(sink).settleLetter(kind, outcomeOf(seq, earlier + made, end))
 
   const notFound: Replayed = { _tag: "Refused", why: "NOT_FOUND" }
@@ -180,10 +195,30 @@ export const makeReplays = Effect.fnUntraced(function* (
       yield* Effect.logInfo("a dead letter was delivered by a replay")
       return { _tag: "Delivered" }
     }
-    if (!(yield* settle(letter, progress.attempts, result))) return notFound
+    const death = deathAfterReplay(letter, result)
+    if (!(yield* settle(letter, progress.attempts, death))) return notFound
     yield* Effect.logWarning(`a replay failed, the dead letter is kept: ${result.reason}`)
-    return { _tag: "Dead" }
+    return { _tag: "Dead", ...(death.autoReplay && { autoReplay: true }) }
   })
+
+  /**
+   * Sends a dead retraction, unless it could undo a later life of its match. That life is either stored by now, or is held
+   * back until the attempt has ended.
+   */
+  const retract = (letter: DeadLetterRow, policy: AttemptPolicy, during: Period) => {
+    const { seq, sink, died, matchId, reason, cause } = letter
+    const sender = senders.of(sink)
+    const sending = Effect.gen(function* (): Effect.fn.Return<Replayed, NetworkFault> {
+      const [retraction] = yield* storage.deadRetractions(network, sink, { after: died - 1, limit: 1 })
+      if (retraction?.seq !== seq) return notFound
+      if (retraction.laterLife === "none")
+        return yield* deliver({ ...letter, payload: retraction.payload }, policy, during)
+      // This ends its automatic replays. A rollback that ends the later life queues it again.
+      yield* storage.replayed(owner, outcomeOf(seq, letter.attempts, { reason, cause }))
+      return { _tag: "Refused", why: "NO_REPLAY_RETRACTED" }
+    })
+    return sender.resender.holdBackDuring(matchId, sending)
+  }
 
   /** Replays a dead letter of the outbox sink, which takes no attempt. */
   const emit = Effect.fnUntraced(function* (letter: DeadLetterRow): Effect.fn.Return<Replayed, NetworkFault> {
@@ -195,6 +230,7 @@ export const makeReplays = Effect.fnUntraced(function* (
   const replay = Effect.fnUntraced(function* (
     { seq, sink }: Letter,
     policy: AttemptPolicy,
+    isAutomatic: boolean,
     during: Period,
   ): Effect.fn.Return<Replayed, NetworkFault> {
     const handle = sinkHandle(sink)
@@ -202,30 +238,37 @@ export const makeReplays = Effect.fnUntraced(function* (
     if (refusal !== null) return { _tag: "Left", reason: refusal }
     if (policy.next(handle.runtime!) === null) return { _tag: "Left", reason: sinkDown(sink) }
     const letter = yield* storage.deadLetter(network, seq)
-    if (letter === null) return notFound
+    if (letter === null || (isAutomatic && !letter.autoReplay)) return notFound
+    const inLogs = Effect.annotateLogs({ network, sink, monitor: letter.monitor, match: letter.matchId })
+    if (isAutomatic && letter.kind === "retracted") return yield* inLogs(retract(letter, policy, during))
     const why = noReplay(letter)
     if (why !== null) return { _tag: "Refused", why }
     // The pending retraction has the same match id, so it would undo the replayed match.
     if (letter.life > 1 && (yield* storage.isRetractionOwed(letter))) {
       return { _tag: "Left", reason: retractionFirst(sink) }
     }
-    const replaying = sink === outboxSinkOf(storage) ? emit(letter) : deliver(letter, policy, during)
-    return yield* replaying.pipe(Effect.annotateLogs({ network, sink, monitor: letter.monitor, match: letter.matchId }))
+    return yield* inLogs(sink === outboxSinkOf(storage) ? emit(letter) : deliver(letter, policy, during))
   })
 
-  const whenAllowed = (letter: Letter, policy: AttemptPolicy): Effect.Effect<Replayed, NetworkFault> =>
+  const whenAllowed = (
+    letter: Letter,
+    policy: AttemptPolicy,
+    isAutomatic: boolean,
+  ): Effect.Effect<Replayed, NetworkFault> =>
     Effect.suspend((): Effect.Effect<Replayed, NetworkFault> => {
       if (isEnded) return Effect.succeed({ _tag: "Left", reason: stopped })
-      if (isSuspended) return Effect.andThen(resumed.await, whenAllowed(letter, policy))
+      if (isSuspended) return Effect.andThen(resumed.await, whenAllowed(letter, policy, isAutomatic))
       const { seq } = letter
       const hold = holds.values().find(({ seqs }) => seqs.has(seq))
-      if (hold !== undefined) return Effect.andThen(hold.over.await, whenAllowed(letter, policy))
-      inFlight.add(seq)
+      if (hold !== undefined) return Effect.andThen(hold.over.await, whenAllowed(letter, policy, isAutomatic))
+      const over = Latch.makeUnsafe(false)
+      inFlight.set(seq, { isAutomatic, over })
       idle.closeUnsafe()
       return Effect.ensuring(
-        replay(letter, policy, period),
+        replay(letter, policy, isAutomatic, period),
         Effect.sync(() => {
           inFlight.delete(seq)
+          over.openUnsafe()
           if (inFlight.size === 0) idle.openUnsafe()
         }),
       )
@@ -237,20 +280,33 @@ export const makeReplays = Effect.fnUntraced(function* (
     period.draining.begin(null)
   }
 
+  const send = Effect.fnUntraced(function* (
+    letter: Letter,
+    policy: AttemptPolicy,
+    isAutomatic: boolean,
+  ): Effect.fn.Return<Replayed, NetworkFault> {
+    const inTurn = mutexOf(letter.sink).withPermits(1)(whenAllowed(letter, policy, isAutomatic))
+    const exit = yield* Fiber.await(yield* Effect.forkIn(inTurn, scope))
+    return Exit.hasInterrupts(exit) ? { _tag: "Left", reason: ended } : yield* exit
+  })
+
+  const isUnderWay = (seq: number): boolean => inFlight.get(seq)?.isAutomatic === false
+
   return {
-    send: Effect.fnUntraced(function* (letter, policy) {
-      const fiber = yield* Effect.forkIn(mutexOf(letter.sink).withPermits(1)(whenAllowed(letter, policy)), scope)
-      const exit = yield* Fiber.await(fiber)
-      return Exit.hasInterrupts(exit) ? { _tag: "Left", reason: ended } : yield* exit
-    }),
-    isUnderWay: (seq) => inFlight.has(seq),
+    send: (letter, policy) => send(letter, policy, false),
+    sendAutomatically: (letter, policy) => send(letter, policy, true),
+    isUnderWay,
     holding: (seqs, take) =>
       Effect.suspend(() => {
-        const held = seqs.filter((seq) => !inFlight.has(seq))
+        const held = seqs.filter((seq) => !isUnderWay(seq))
+        const automatic = held.flatMap((seq) => inFlight.get(seq)?.over ?? [])
         const hold = { seqs: new Set(held), over: Latch.makeUnsafe(false) }
         holds.add(hold)
         return Effect.ensuring(
-          take(held),
+          Effect.andThen(
+            Effect.forEach(automatic, (over) => over.await),
+            () => take(held),
+          ),
           Effect.sync(() => {
             holds.delete(hold)
             hold.over.openUnsafe()

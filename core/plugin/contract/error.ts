@@ -103,6 +103,11 @@ export class Permanent extends Schema.TaggedError<Permanent>()("Permanent", {
    * minute, or at once without such secrets, the delivery becomes a dead letter.
    */
   unauthorized: Schema.optionalKey(Schema.Boolean),
+  /**
+   * The receiver was not found (HTTP 404, 405), as behind a proxy during a deploy. The delivery becomes a dead letter. That
+   * of a payment is replayed automatically, as it is after `gone` and `unauthorized`.
+   */
+  notFound: Schema.optionalKey(Schema.Boolean),
   /** The matches that are at fault in a digest, of which nothing was sent. The others are then delivered without them. */
   matches: Schema.optionalKey(Schema.Array(Schema.Struct({ id: Schema.String, reason: Schema.String }))),
 }) {

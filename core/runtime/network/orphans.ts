@@ -53,7 +53,8 @@ export const countOrphans = Effect.fnUntraced(function* (
     )
     const matches = dead.length + (overdue.includes(sink) ? yield* countQueued(network, sink) : 0)
     if (matches === 0) continue
-    orphans.push({ sink, matches, needOfferRetractions: dead.filter((each) => !isResendable(each)).length })
+    const givenUp = dead.filter((each) => !isResendable(each) && !each.autoReplay)
+    orphans.push({ sink, matches, needOfferRetractions: givenUp.length })
   }
   return orphans
 })

@@ -29,7 +29,8 @@ export type RetractionMode = "rollback" | "pause" | "deletion"
 const CONSEQUENCE = {
   rollback:
     "they are kept as dead letters, and the receiver may still hold their matches; those that failed with a transient " +
-    "error are sent again automatically, offerRetractions sends the others",
+    "error are sent again automatically, and so are those of payments unless the receiver has rejected them, as with " +
+    "400 or 422; offerRetractions sends the others",
   deletion: "they are deleted with the network, and the receiver may still hold their matches",
 }
 

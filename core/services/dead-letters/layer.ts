@@ -1,4 +1,4 @@
-import { Effect, Fiber, Layer } from "effect"
+import { Effect, Fiber, Layer, Struct } from "effect"
 import { counted } from "../../base/format.ts"
 import { byDefinition } from "../../flow/delivery/attempt-policy.ts"
 import { type DeadLetterRow, type LetterFilter, noReplay } from "../../storage/dead-letter.ts"
@@ -86,7 +86,7 @@ const make = Effect.gen(function* () {
 
   const viewsOf = (network: string) =>
     Effect.map(isUnderWay(network), (underway) => (letter: DeadLetterRow): DeadLetter => {
-      const { cause: _, ...row } = letter
+      const row = Struct.omit(letter, ["cause", "autoReplay"])
       const whyNot = noReplay(row) ?? (refusalOf(row.sink) !== null || underway(row.seq) ? "CONFLICT" : null)
       return { ...row, id: deadLetterId(row), replayable: whyNot === null, whyNot }
     })

@@ -116,6 +116,13 @@ export function* markRestored(network: string): Queries<void> {
   yield* putRecord(network, RESTORED_RECORD)
 }
 
+/**
+ * Leaves all dead letters to the operator, who may have discarded one since and credited it by hand. Returns how many were
+ * to be replayed automatically.
+ */
+export const cancelAutoReplays = (): Queries<number> =>
+  run(sql`UPDATE deliveries SET auto_replay = NULL WHERE auto_replay = 1`)
+
 /** The cursor after which a network continues to read. Null if it has not started. */
 export function* resumeCursor(network: string): Queries<Cursor | null> {
   const found = yield* all<readonly [number, number]>(

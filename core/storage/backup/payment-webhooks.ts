@@ -3,15 +3,9 @@ import { Option, Schema } from "effect"
 import { MatchIndex } from "../../model/match-index.ts"
 import { levelsOf, MonitorDefinition, SinkDefinition } from "../../model/resource.ts"
 import { RouteDefinition, sinksOfRoutes, withRoutedSinks } from "../../model/routing.ts"
-import { isMemoryWebhook, lacksResets } from "../../model/webhook.ts"
+import { lacksResets } from "../../model/webhook.ts"
 import type { Native } from "../sqlite/native.ts"
 import { column } from "./sqlite-file.ts"
-
-/** The ids of the webhooks that get payments and have a risk. */
-export interface PaymentWebhooks {
-  readonly withoutResets: ReadonlyArray<string>
-  readonly withMemoryBuffer: ReadonlyArray<string>
-}
 
 /** Reads the definitions that a query selects. A damaged one is left out, and the server reports it. */
 const readDefinitions = <A>(native: Native, schema: Schema.Codec<A, unknown>, select: string): ReadonlyArray<A> => {
@@ -22,7 +16,8 @@ const readDefinitions = <A>(native: Native, schema: Schema.Codec<A, unknown>, se
 const includesPayment = ({ selector: { include } }: MonitorDefinition): boolean =>
   Array.isArray(include) && include.includes("payment")
 
-export const readPaymentWebhooks = (native: Native): PaymentWebhooks => {
+/** The ids of the signed webhooks that get payments and have no `resets`. */
+export const readWebhooksWithoutResets = (native: Native): ReadonlyArray<string> => {
   // The pattern spares decoding thousands of alarms.
   const selectMonitors = `SELECT definition FROM main.monitors WHERE definition LIKE '%"payment"%'`
   const monitors = readDefinitions(native, MonitorDefinition, selectMonitors).filter(includesPayment)
@@ -30,9 +25,5 @@ export const readPaymentWebhooks = (native: Native): PaymentWebhooks => {
   const routed = new MatchIndex(routes, sinksOfRoutes)
   const reached = new Set(monitors.flatMap(levelsOf).flatMap((level) => withRoutedSinks(routed.of(level), level)))
   const allSinks = readDefinitions(native, SinkDefinition, "SELECT definition FROM main.sinks ORDER BY id")
-  const sinks = allSinks.filter(({ id }) => reached.has(id))
-  return {
-    withoutResets: sinks.filter(lacksResets).map(({ id }) => id),
-    withMemoryBuffer: sinks.filter(isMemoryWebhook).map(({ id }) => id),
-  }
+  return allSinks.filter((sink) => reached.has(sink.id) && lacksResets(sink)).map(({ id }) => id)
 }

@@ -11,8 +11,8 @@ import type { Database } from "./database.ts"
 import { attempt, isDamage, MaintenanceFailed } from "./error.ts"
 import { checksumHolds, isStandardInput, openablePath, workFile } from "./file.ts"
 import { continuesBackup, forgottenAfter, rolledBackAfter, wasRestoredSince } from "./lineage.ts"
-import { markRestored, resumeCursor, setCounter, startGeneration } from "./new-generation.ts"
-import { type PaymentWebhooks, readPaymentWebhooks } from "./payment-webhooks.ts"
+import { cancelAutoReplays, markRestored, resumeCursor, setCounter, startGeneration } from "./new-generation.ts"
+import { readWebhooksWithoutResets } from "./payment-webhooks.ts"
 import { column, counterOf, isIntact, migrationsOf, raiseLastKey, snapshot, useFile } from "./sqlite-file.ts"
 import { COUNTERS, GENERATED_KEYS } from "./tables.ts"
 import { type FixedFields, type TakenOver, takeOver } from "./take-over.ts"
@@ -43,7 +43,10 @@ export interface Restored extends Consequences {
   readonly isUnsafeMove: boolean
   /** Where a reset, rewind or reorganisation has taken receivers back to since the backup, if that is before its end. */
   readonly forgotten: ReadonlyArray<{ readonly network: string; readonly after: Cursor; readonly start: Cursor | null }>
-  readonly paymentWebhooks: PaymentWebhooks
+  /** The signed webhooks that get payments and have no `resets`. */
+  readonly webhooksWithoutResets: ReadonlyArray<string>
+  /** How many dead letters of payments are no longer replayed automatically. */
+  readonly cancelledReplays: number
   readonly lostCreditRecords: LostCreditRecords
   /** The file that holds the replaced database. */
   readonly keptAs: string | null
@@ -133,6 +136,7 @@ const prepare = (native: Native, replaced: string | null, { file, mode, fixed, n
   }
   const rereading = rereadingIn(native, "main")
   for (const { id } of lost) runQueries(markRestored(id))
+  const cancelledReplays = runQueries(cancelAutoReplays())
   const hasOwners = column(native, "SELECT network FROM pipelines WHERE lease_owner IS NOT NULL").length > 0
   const consequences = readConsequences(native, replaced !== null, rereading, now)
   auditRestore(native, { time: now, file: basename(file), mode, isNewGeneration }, consequences)
@@ -146,7 +150,8 @@ const prepare = (native: Native, replaced: string | null, { file, mode, fixed, n
     takenOver,
     forgotten,
     ...consequences,
-    paymentWebhooks: readPaymentWebhooks(native),
+    webhooksWithoutResets: readWebhooksWithoutResets(native),
+    cancelledReplays,
     lostCreditRecords,
     isUnsafeMove: hasOwners && takenOver === null && !isAllLost,
   }

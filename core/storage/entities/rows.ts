@@ -91,6 +91,7 @@ export const DeliveryEntity = defineEntity({
     deadKind: p.text().fieldName("dead_kind").nullable(),
     reason: p.text().nullable(),
     cause: p.text().nullable(),
+    autoReplay: p.integer().fieldName("auto_replay").nullable(),
   },
 })
 

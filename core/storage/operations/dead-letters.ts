@@ -2,6 +2,7 @@ import { Struct } from "effect"
 import { type Columns, columnsOf, computed, cursorIn, rowOf } from "../columns.ts"
 import { waitTermsOf, type WaitTerms } from "../committed-rows.ts"
 import {
+  type AutoReplayKey,
   type DeadCause,
   type DeadLetterCount,
   type DeadLetterKey,
@@ -52,11 +53,17 @@ export interface DeadLetterOperations {
     sink: string,
     page: { readonly after: number; readonly limit: number },
   ) => Read<ReadonlyArray<DeadRetraction>>
+  /** A page of a sink's dead letters that are replayed automatically, ordered by `died`. */
+  readonly autoReplays: (
+    network: string,
+    sink: string,
+    page: { readonly after: number; readonly limit: number },
+  ) => Read<ReadonlyArray<AutoReplayKey>>
   /** Whether the sink has an undelivered retraction for another life of the dead letter's match. */
   readonly isRetractionOwed: (letter: Pick<DeadLetterRow, "network" | "sink" | "matchId" | "cursor">) => Read<boolean>
   /**
    * Stores the outcome of a replay. Until then, the row remains a dead letter. After a failure it keeps its order and
-   * time, and gets the new attempts, reason and cause. Returns false and changes nothing if the row is no longer a dead
+   * time, and gets the new attempts, reason, cause and `autoReplay`. Returns false and changes nothing if the row is no longer a dead
    * letter. With `terms`, a canonical match for the outbox sink becomes an event in the same transaction.
    */
   readonly replayed: (owner: Owner, outcome: DeliveryOutcome, terms?: EventTerms & Partial<WaitTerms>) => Write<boolean>
@@ -70,7 +77,7 @@ export interface DeadLetterOperations {
 }
 
 /** The assignments that end a dead letter. */
-const NOT_DEAD = `died = NULL, dead_monitor = NULL, dead_kind = NULL, cause = NULL`
+const NOT_DEAD = `died = NULL, dead_monitor = NULL, dead_kind = NULL, cause = NULL, auto_replay = NULL`
 
 /** The condition that a row which was found by its `seq` is a dead letter of this network. */
 const isLetterOf = (network: string) => sql`${unindexed("d.network")} = ${network} AND coalesce(d.died, 0) > 0`
@@ -92,6 +99,7 @@ const OF_ANY_LETTER = {
   life: m.life,
   reason: d.reason.map((reason) => reason ?? ""),
   cause: d.cause.narrow<DeadCause | null>(),
+  autoReplay: d.autoReplay,
 }
 
 const LETTER = rowOf({
@@ -103,8 +111,9 @@ const LETTER = rowOf({
   createdAt: d.settledAt.narrow<number>(),
   payload: m.payload,
   ended: m.ended.map(Boolean),
-}).map((row): DeadLetterRow => ({
+}).map(({ autoReplay, ...row }): DeadLetterRow => ({
   ...row,
+  ...(autoReplay === 1 && { autoReplay: true }),
   cause: causeOfLetter(row.cause, row.reason),
   payload: row.kind === "match" ? row.payload : null,
 }))
@@ -122,11 +131,19 @@ const RETRACTION = rowOf({
         OR l.attempts = 0 AND l.state IN ('pending', 'offered', 'dead', 'silenced', 'unconfirmed'))) = 1
     THEN 'unsent' ELSE 'sent' END ${LATER_LIFE} LIMIT 1)`),
   mayBePruned: computed<number>(`CAST(${MAY_MISS_LATER_LIFE} AS integer)`),
-}).map(({ later, mayBePruned, ...row }): DeadRetraction => ({
+}).map(({ later, mayBePruned, autoReplay, ...row }): DeadRetraction => ({
   ...row,
+  ...(autoReplay === 1 && { autoReplay: true }),
   cause: causeOfLetter(row.cause, row.reason),
   laterLife: later !== "sent" && mayBePruned === 1 ? "unknown" : (later ?? "none"),
 }))
+
+const AUTO_REPLAY = rowOf({
+  seq: d.seq,
+  died: d.died.narrow<number>(),
+  kind: d.kind.narrow<DeadLetterRow["kind"]>(),
+  monitor: d.deadMonitor.narrow<string>(),
+})
 
 /** A dead retraction as `REQUEUE` leaves it. */
 const REQUEUED = rowOf({ ...DELIVERY_FIELDS, state: computed<"pending">("'pending'"), attempts: computed<number>("0") })
@@ -138,6 +155,8 @@ export const letterSql = {
   deadRetractions: sql`SELECT ${RETRACTION}
     FROM deliveries d ${indexedBy("deliveries_dead_retracted_sink")} ${MATCH_OF}
     WHERE d.network = $1 AND d.sink = $2 AND d.died > $3 AND d.kind = 'retracted' ORDER BY d.died LIMIT $4`,
+  autoReplays: sql`SELECT ${AUTO_REPLAY} FROM deliveries d ${indexedBy("deliveries_auto_replay")}
+    WHERE d.network = $1 AND d.sink = $2 AND d.died > $3 AND d.auto_replay = 1 ORDER BY d.died LIMIT $4`,
   undeliveredRetraction: {
     sqlite: `SELECT 1 FROM matches m INDEXED BY matches_identity CROSS JOIN deliveries d INDEXED BY deliveries_journal
       WHERE m.network = $1 AND m.primary_pos = $2 AND m.secondary_pos = $3 AND m.id = $4
@@ -154,7 +173,8 @@ export const letterSql = {
     WHERE d.seq = $1 AND ${isLetterOf("$2")} AND ${unindexed("d.sink")} = '${OUTBOX_SINK}' AND m.ended = 0`,
   replayDelivered: sql`UPDATE deliveries AS d SET state = 'delivered', attempts = $1, reason = NULL, settled_at = $2, ${NOT_DEAD}
     WHERE seq = $3 AND ${isLetterOf("$4")}`,
-  replayFailed: sql`UPDATE deliveries AS d SET attempts = $1, reason = $2, cause = $3 WHERE seq = $4 AND ${isLetterOf("$5")}`,
+  replayFailed: sql`UPDATE deliveries AS d SET attempts = $1, reason = $2, cause = $3, auto_replay = $4
+    WHERE seq = $5 AND ${isLetterOf("$6")}`,
   discard: sql`UPDATE deliveries AS d SET state = 'discarded', settled_at = $1, ${NOT_DEAD}
     WHERE seq ${anyOf("$2")} AND ${isLetterOf("$3")}`,
   requeueableRetractions: sql`SELECT ${REQUEUED}
@@ -278,6 +298,9 @@ export const deadLetterOperations = ({ read, write, storable }: Database): DeadL
   deadRetractions: (network, sink, { after, limit }) =>
     read("deadRetractions", () => RETRACTION.all(letterSql.deadRetractions, network, sink, after, limit)),
 
+  autoReplays: (network, sink, { after, limit }) =>
+    read("autoReplays", () => AUTO_REPLAY.all(letterSql.autoReplays, network, sink, after, limit)),
+
   isRetractionOwed: ({ network, sink, matchId, cursor }) =>
     read("isRetractionOwed", function* () {
       const found = yield* all(
@@ -299,10 +322,12 @@ export const deadLetterOperations = ({ read, write, storable }: Database): DeadL
         if (letter === undefined) return false
         yield* addEvents([letter.event], { ...terms, ...waitTermsOf(terms) }, now)
       }
+      const storedReason = reason === null ? null : storable(reason)
+      const autoReplay = outcome.autoReplay ? 1 : null
       const changed =
         state === "delivered"
           ? yield* run(letterSql.replayDelivered, attempts, now, seq, id)
-          : yield* run(letterSql.replayFailed, attempts, reason === null ? null : storable(reason), cause, seq, id)
+          : yield* run(letterSql.replayFailed, attempts, storedReason, cause, autoReplay, seq, id)
       if (changed > 0) yield* putReceipts(id, [outcome])
       return changed > 0
     }),

@@ -56,6 +56,8 @@ export interface DeliveryOutcome {
   readonly reason: string | null
   /** Why the delivery is dead, if it is. */
   readonly cause?: DeadCause
+  /** Set if the dead letter is to be replayed automatically. */
+  readonly autoReplay?: true
   /** The receipt to store with the outcome, if that is `delivered`. */
   readonly receipt?: Receipt
 }

@@ -20,6 +20,8 @@ export interface LetterGroup {
   readonly newestAt: number
   /** The whole reason of the newest dead letter. */
   readonly reason: string
+  /** Set if the oldest of its matches and retractions are payments that are replayed automatically. */
+  readonly autoReplay?: true
 }
 
 export interface LetterGroupOperations {
@@ -55,6 +57,7 @@ const partOf = (ofMonitor: boolean) => {
     oldestAt: computed<number>(end("d.settled_at", "ASC")),
     newestAt: computed<number>(end("d.settled_at", "DESC")),
     reason: computed<string | null>(end("d.reason", "DESC")),
+    autoReplay: computed<number | null>(end("d.auto_replay", "ASC")),
   })
 }
 
@@ -77,6 +80,7 @@ const toGroup = (parts: ReadonlyArray<RowOf<typeof PART>>): LetterGroup => {
   const sumOf = (wanted?: string) =>
     parts.reduce((sum, { kind, letters }) => sum + ((wanted ?? kind) === kind ? letters : 0), 0)
   const { sink, summary, newestAt, reason } = parts.reduce((a, b) => (b.newestAt > a.newestAt ? b : a))
+  const sendable = parts.filter(({ kind, letters }) => kind !== "ended" && letters > 0)
   return {
     sink,
     summary,
@@ -87,6 +91,7 @@ const toGroup = (parts: ReadonlyArray<RowOf<typeof PART>>): LetterGroup => {
     oldestAt: Math.min(...parts.map((part) => part.oldestAt)),
     newestAt,
     reason: reason ?? "",
+    ...(sendable.length > 0 && sendable.every(({ autoReplay }) => autoReplay === 1) && { autoReplay: true }),
   }
 }
 

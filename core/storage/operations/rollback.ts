@@ -120,7 +120,7 @@ export const rollbackSql = {
   },
   cancelOrDiscard: sql`UPDATE deliveries SET state = ${DROPPED_STATE},
     settled_at = $1 WHERE seq ${anyOf("$2")}`,
-  endLetters: sql`UPDATE deliveries SET dead_kind = 'ended' WHERE seq ${anyOf("$1")}`,
+  endLetters: sql`UPDATE deliveries SET dead_kind = 'ended', auto_replay = NULL WHERE seq ${anyOf("$1")}`,
 
   deleteHitsAfter: sql`DELETE FROM gate_hits WHERE pk ${among(sql`SELECT pk FROM gate_hits
     WHERE network = $1 AND (primary_pos, secondary_pos) > ($2, $3) ORDER BY primary_pos, secondary_pos LIMIT $4`)}`,

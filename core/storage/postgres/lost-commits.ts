@@ -1,6 +1,6 @@
 /* Treats a database that has lost commits like a restored backup. */
 import { isAfter, maxCursor } from "../../model/cursor.ts"
-import { markRestored, setCounter, startGeneration } from "../backup/new-generation.ts"
+import { cancelAutoReplays, markRestored, setCounter, startGeneration } from "../backup/new-generation.ts"
 import { SEQUENCES } from "../backup/tables.ts"
 import { type Counter, firstNumber } from "../generation.ts"
 import { NETWORK } from "../network-columns.ts"
@@ -62,6 +62,7 @@ export function* recoverFrom(loss: Loss, counters: ReadonlyArray<Counter>, gener
   const networks = (yield* all<[string]>(sql`SELECT id FROM networks`)).flat()
   yield* startGeneration(generation, networks)
   for (const network of networks) yield* markRestored(network)
+  yield* cancelAutoReplays()
   for (const sequence of SEQUENCES) yield* all(sql`SELECT setval(${sequence}, $1)`, firstNumber(generation))
   yield* run(
     sql`UPDATE pipelines SET lease_until = greatest(lease_until, extract(epoch FROM clock_timestamp()) * 1000 + $1)

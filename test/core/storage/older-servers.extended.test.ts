@@ -8,7 +8,7 @@ import { newDatabase, sharedPostgres } from "../../support/shared-postgres.ts"
 import { DATABASES, describeEachDatabase } from "../../support/suites/databases.ts"
 import { backUp, newPath, onPostgres, onSqlite, sql } from "./backup/databases.ts"
 import { lease } from "./builders.ts"
-import { DOWNGRADE_ONCE } from "./downgrade.ts"
+import { downgradeToUnconfirmed } from "./downgrade.ts"
 
 const ELSEWHERE = "old-host boot namespace 4242 1 id"
 
@@ -16,11 +16,13 @@ const NEW_DATABASE = {
   SQLite: Effect.map(newPath, (path) => ({
     ...onSqlite(path),
     // Node's own SQLite would release the locks that the server's driver holds in this process.
-    makeOld: Effect.scoped(Effect.map(useFile(path), ({ native }) => void native.exec(DOWNGRADE_ONCE))),
+    makeOld: Effect.scoped(
+      Effect.map(useFile(path), ({ native }) => void native.exec(downgradeToUnconfirmed("sqlite").join(";"))),
+    ),
   })),
   PostgreSQL: Effect.gen(function* () {
     const [server, url] = [yield* sharedPostgres, yield* newDatabase]
-    const makeOld = Effect.promise(() => server.execute(nameIn(url), DOWNGRADE_ONCE))
+    const makeOld = Effect.promise(() => server.execute(nameIn(url), downgradeToUnconfirmed("postgres").join(";")))
     return { ...onPostgres(url), makeOld }
   }),
 }

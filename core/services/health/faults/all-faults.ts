@@ -62,18 +62,21 @@ const ofServer = ({ address }: Server): Fault =>
     text: "it is a member of the cluster, but does not answer the server that was asked",
   })
 
-const ofDeadLetters = ({ id, sink, count, canonical, reason, oldestAt }: DeadLetterGroup): Fault =>
-  faultOf(
-    canonical === 0 ? "dead_letters_ended" : isUnjudgedReason(reason) ? "dead_letters_unjudged" : "dead_letters",
-    {
-      kind: "sink",
-      resource: sink,
-      instance: id,
-      count: canonical,
-      text: `it has ${counted(count, "dead letter")}: ${reason}`,
-      since: oldestAt,
-    },
-  )
+const codeOfLetters = ({ autoReplay, canonical, reason }: DeadLetterGroup) => {
+  if (autoReplay) return "dead_letters_resent"
+  if (canonical === 0) return "dead_letters_ended"
+  return isUnjudgedReason(reason) ? "dead_letters_unjudged" : "dead_letters"
+}
+
+const ofDeadLetters = (group: DeadLetterGroup): Fault =>
+  faultOf(codeOfLetters(group), {
+    kind: "sink",
+    resource: group.sink,
+    instance: group.id,
+    count: group.canonical,
+    text: `it has ${counted(group.count, "dead letter")}: ${group.reason}`,
+    since: group.oldestAt,
+  })
 
 /**
  * The fault of a network whose recheck has ended incomplete, if it has. A recheck can outlive its request, and then

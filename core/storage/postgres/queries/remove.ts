@@ -72,7 +72,7 @@ const cancelOrDiscard = async (
           WHERE ${where} AND d.${order} > ? ORDER BY d.${order} LIMIT ${CHUNK.postgres}),
         released AS (
           UPDATE deliveries SET state = CASE state WHEN 'pending' THEN 'cancelled' ELSE 'discarded' END,
-            settled_at = ?, died = NULL, dead_monitor = NULL, dead_kind = NULL
+            settled_at = ?, died = NULL, dead_monitor = NULL, dead_kind = NULL, auto_replay = NULL
           WHERE seq = ANY(ARRAY(SELECT seq FROM chosen)))
       SELECT count(*) AS rows, max(place) AS last FROM chosen`,
       ...values,

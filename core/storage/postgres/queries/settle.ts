@@ -45,6 +45,7 @@ const storeStates = Effect.fnUntraced(function* (
     [...none(settled), ...offered.map(([, digest]) => digest)],
     // `unnest` fills a shorter array with nulls.
     dead === 0 ? [] : settled.map(({ cause }) => cause ?? null),
+    dead === 0 ? [] : settled.map(({ autoReplay }) => (autoReplay ? 1 : null)),
   ])
 })
 

@@ -89,10 +89,11 @@ export const sql = {
       settled_at = CASE u.state WHEN 'offered' THEN NULL ELSE $2::bigint END,
       died = u.died,
       cause = u.cause,
+      auto_replay = u.auto_replay,
       dead_monitor = CASE u.state WHEN 'dead' THEN (SELECT m.monitor FROM matches m WHERE m.pk = d.match_pk) END,
       dead_kind = CASE u.state WHEN 'dead' THEN d.kind END
-    FROM ${rowsFrom(2, "bigint text bigint text bigint text text")}
-      u(seq, state, attempts, reason, died, digest, cause)
+    FROM ${rowsFrom(2, "bigint text bigint text bigint text text integer")}
+      u(seq, state, attempts, reason, died, digest, cause, auto_replay)
     WHERE d.seq = u.seq AND coalesce(d.network) = $1 AND coalesce(d.settled_at, -1) = -1
       AND (u.state <> 'offered' OR d.state = 'pending' OR u.digest IS NOT NULL)`,
 

@@ -23,7 +23,7 @@ const releaseRows = async (em: EntityManager, by: DeletedResource, now: number):
     await inChunks(
       em,
       `UPDATE deliveries SET state = CASE state WHEN 'pending' THEN 'cancelled' ELSE 'discarded' END,
-        settled_at = ?, died = NULL, dead_monitor = NULL, dead_kind = NULL
+        settled_at = ?, died = NULL, dead_monitor = NULL, dead_kind = NULL, auto_replay = NULL
       WHERE seq IN (SELECT d.seq FROM pipelines p CROSS JOIN deliveries d CROSS JOIN matches m ON m.pk = d.match_pk
         WHERE d.network = p.network AND ${open} AND ${column} = ? LIMIT ${CHUNK.sqlite})`,
       now,

@@ -21,11 +21,11 @@ export const makeSettle = (native: Native) => {
   return (group: Group, network: NetworkRow, input: SettleInput, now: number): void => {
     const { outcomes } = input
     for (let i = 0; i < outcomes.length; i++) {
-      const { seq, state, attempts, reason, cause = null } = outcomes[i]!
+      const { seq, state, attempts, reason, cause = null, autoReplay } = outcomes[i]!
       if (state === "delivered") {
         while (continues(outcomes[i]!, outcomes[i + 1])) i++
         delivered.run(attempts, reason, now, seq, outcomes[i]!.seq, network.id)
-      } else dead.run(attempts, reason, cause, now, group.take("died", 1), seq, network.id)
+      } else dead.run(attempts, reason, cause, autoReplay ? 1 : null, now, group.take("died", 1), seq, network.id)
     }
     for (const seq of input.offered) offered.run(seq, network.id)
     for (const { digest, seqs } of input.digests ?? []) {

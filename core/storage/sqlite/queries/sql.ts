@@ -34,7 +34,7 @@ export const sql = {
    */
   delivered: `UPDATE deliveries SET state = 'delivered', attempts = ?, reason = ?, settled_at = ?
     WHERE seq BETWEEN ? AND ? AND +network = ? AND ${stillUndelivered}`,
-  dead: `UPDATE deliveries SET state = 'dead', attempts = ?, reason = ?, cause = ?, settled_at = ?, died = ?,
+  dead: `UPDATE deliveries SET state = 'dead', attempts = ?, reason = ?, cause = ?, auto_replay = ?, settled_at = ?, died = ?,
     dead_monitor = (SELECT monitor FROM matches WHERE pk = match_pk), dead_kind = kind WHERE seq = ? AND network = ? AND ${stillUndelivered}`,
   tried: `UPDATE deliveries SET attempts = ? WHERE seq = ? AND network = ? AND settled_at IS NULL`,
   offeredAs: `UPDATE deliveries SET state = 'offered', digest = ? WHERE seq = ? AND network = ? AND ${stillUndelivered}`,

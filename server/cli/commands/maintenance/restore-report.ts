@@ -1,6 +1,6 @@
 import { tmpdir } from "node:os"
 import { dirname } from "node:path"
-import { formatTime } from "../../../../core/base/format.ts"
+import { counted, formatTime } from "../../../../core/base/format.ts"
 import { nextOf } from "../../../../core/model/cursor.ts"
 import { endOf } from "../../../../core/model/routing.ts"
 import { rewindCommand } from "../../../../core/runtime/network/rewind-command.ts"
@@ -48,18 +48,21 @@ function* describeConsequences(restored: Restored): Iterable<string> {
   if (restored.silences.length > 0) yield `  To end a silence, start the server and run: ${PROGRAM} silence --end ID`
 }
 
-function* describePaymentWebhooks({ paymentWebhooks, isNewGeneration }: Restored): Iterable<string> {
-  const { withoutResets, withMemoryBuffer } = paymentWebhooks
-  if (withoutResets.length > 0) {
-    yield `Warning: these signed webhooks get payments and have no \`resets\`: ${withoutResets.join(", ")}.`
+function* describePaymentWebhooks({
+  webhooksWithoutResets,
+  cancelledReplays,
+  isNewGeneration,
+}: Restored): Iterable<string> {
+  if (webhooksWithoutResets.length > 0) {
+    yield `Warning: these signed webhooks get payments and have no \`resets\`: ${webhooksWithoutResets.join(", ")}.`
     yield isNewGeneration
       ? "  A payment that a reorg has dropped since the backup can stay credited there. Before you start the server, set resets: true in the seed"
       : "  This restore needs no reset. After one that does, a payment that a reorg has dropped can stay credited there. Set resets: true in the seed"
     yield `  of each sink whose receiver handles resets, as \`receive\` does. Give the others resets: false, and check them with ${PROGRAM} reconcile.`
   }
-  if (withMemoryBuffer.length > 0) {
-    yield `These webhooks get payments and have the MEMORY buffer: ${withMemoryBuffer.join(", ")}.`
-    yield "  If a receiver is down, its payments become dead letters. Start the receivers before the server, or set buffer: DURABLE."
+  if (cancelledReplays > 0) {
+    yield `Warning: ${counted(cancelledReplays, "dead letter of a payment is", "dead letters of payments are")} no longer replayed automatically, because you may have settled some by hand.`
+    yield `  Start the server, discard those, and send the others as ${PROGRAM} status advises.`
   }
 }
 

@@ -92,7 +92,7 @@ it.live(
     const resources = {
       ...sound,
       networks: [eth({ confirmations: 0 })],
-      sinks: [{ ...signed, buffer: "MEMORY" }],
+      sinks: [signed],
       monitors: [tokenDeposits({ address: undefined, include: [] }, { predicate: "args.value > 1000" })],
     }
     yield* start({ resources }, { reads: true })

@@ -9,7 +9,6 @@ import { databaseFile } from "../../../support/runtime.ts"
 import { backUp, onSqlite } from "../../storage/backup/databases.ts"
 import { DAI, scenario, seedOf, SOLANA_USDC, tokenDeposits, USDC } from "./support.ts"
 
-const MEMORY = /MEMORY/
 const NO_RESETS = /has no `resets`/
 const MINIMUM = /never tests payment\.asset/
 const ANY_TOKEN = /accepts every token/
@@ -24,17 +23,6 @@ const command = Effect.fnUntraced(function* (cwd: string, args: ReadonlyArray<st
 })
 
 describe("the webhook of a payment monitor", () => {
-  it.live(
-    "is noted at Info if it has the MEMORY buffer, even by choice",
-    scenario(function* ({ start, sound, ledger, logged }) {
-      const { resources } = yield* start({ resources: sound })
-      assert.isEmpty(logged(MEMORY))
-      assert.match((yield* resources.putSink({ ...ledger, buffer: "MEMORY" })).warning!, /dead letters.*DURABLE/)
-      assert.deepStrictEqual(levelsOf(logged(MEMORY)), ["Info"])
-      assert.isUndefined((yield* resources.sinks)[0]!.warning)
-    }),
-  )
-
   it.live(
     "is warned of if it is signed, until it sets resets",
     scenario(function* ({ start, sound, signed, logged }) {
@@ -53,10 +41,10 @@ describe("the webhook of a payment monitor", () => {
   it.live(
     "is warned of when a route or a monitor's edit first sends it payments, and not for an alarm",
     scenario(function* ({ start, sound, signed, logged }) {
-      const sinks = [{ ...signed, buffer: "MEMORY" }]
+      const sinks = [signed]
       const monitors = [tokenDeposits({ include: [] }), tokenDeposits({}, { id: "routed", sinks: [] })]
       const { resources } = yield* start({ resources: { ...sound, sinks, monitors } })
-      assert.isEmpty(logged(/MEMORY|resets/))
+      assert.isEmpty(logged(/resets/))
       assert.match((yield* resources.putMonitor(tokenDeposits())).warning!, NO_RESETS)
       const route = yield* resources.putRoute({ id: "all", match: { monitors: ["routed"] }, sinks: ["ledger"] })
       assert.match(route.warning!, /"routed".*has no `resets`/)
@@ -81,17 +69,16 @@ describe("the webhook of a payment monitor", () => {
 
   it.live(
     "is named by restore",
-    scenario(function* ({ start, sound, ledger, signed, folder }) {
+    scenario(function* ({ start, sound, signed, folder }) {
       const path = yield* databaseFile
       const sinks = [
         { ...signed, id: "named" },
         { ...signed, id: "routed" },
         { ...signed, id: "decided", resets: false },
-        { ...signed, id: "alarmed", buffer: "MEMORY" },
-        { ...ledger, id: "forgetful", buffer: "MEMORY" },
+        { ...signed, id: "alarmed" },
       ]
       const monitors = [
-        tokenDeposits({}, { sinks: ["named", "decided", "forgetful"] }),
+        tokenDeposits({}, { sinks: ["named", "decided"] }),
         tokenDeposits({ include: [] }, { id: "alarm", sinks: ["alarmed"] }),
       ]
       const routes = [{ id: "route", match: { monitors: ["deposits"] }, sinks: ["routed"] }]
@@ -101,7 +88,6 @@ describe("the webhook of a payment monitor", () => {
       const { code, output } = yield* command(folder, ["restore", file], env)
       assert.strictEqual(code, 0, output)
       assert.match(output, /^Warning: .*no `resets`.*: named, routed\.$/m)
-      assert.match(output, /MEMORY.*: forgetful\.$/m)
       assert.notMatch(output, /decided|alarmed/)
     }),
   )
@@ -263,7 +249,7 @@ it.live(
     const check = Effect.fnUntraced(function* (keys: object) {
       yield* writeFiles(join(folder, "seeds"), {
         "networks/eth.json": eth({ confirmations: 0 }),
-        "sinks/ledger.json": { ...signed, buffer: "MEMORY", ...keys },
+        "sinks/ledger.json": { ...signed, ...keys },
         "lists/customers.json": customers,
         "monitors/deposits.json": tokenDeposits({ address: undefined }, { predicate: "payment.amount > 1000" }),
       })
@@ -272,7 +258,7 @@ it.live(
     const careless = yield* check({})
     assert.include(careless.output, "found 2 warnings", careless.output)
     assert.strictEqual(careless.code, 1)
-    for (const risk of [NO_RESETS, UNCONFIRMED, MEMORY, MINIMUM, ANY_TOKEN])
+    for (const risk of [NO_RESETS, UNCONFIRMED, MINIMUM, ANY_TOKEN])
       assert.lengthOf(
         careless.output.split("\n").filter((line) => risk.test(line)),
         1,

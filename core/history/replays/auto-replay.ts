@@ -1,0 +1,122 @@
+/*
+ * Replays payments when their receiver is back. Otherwise an outage of 30 s, or one 404 from a proxy, would leave a deposit
+ * uncredited or an orphaned one credited, until an operator noticed.
+ *
+ * A payment or its retraction that fails through no fault of its own is stored as a dead letter with `autoReplay`
+ * (`withAutoReplay` in attempts.ts decides). While a sink has such dead letters, the network's owner repeats this round:
+ *
+ * 1. Waits: up to 2 s at first and after a success, then twice as long each time, up to 15 s.
+ * 2. Orders them by how many rounds each has ended, and then by age. So one that always fails does not block the others.
+ * 3. Replays each with one attempt, beside the sink's other deliveries. It skips a match whose monitor is disabled or
+ *    deleted, whose network is paused, or for which the throttle has no room.
+ * 4. Stops at the first that fails and keeps `autoReplay`, so a sink that is down gets one request in each round.
+ *
+ * For example, Alice's 100, Bob's 50 and Carol's 20 get a 404. The first round tries Alice's and fails. Then the receiver is
+ * back. The second round delivers Bob's and Carol's, and then Alice's. Had that got a 422, it would be left to an operator.
+ *
+ * A retraction that has used up its retries is not sent here, but by resender.ts, ahead of later matches.
+ */
+import { Clock, Effect, Option, Random, Stream } from "effect"
+import type { AttemptPolicy } from "../../flow/delivery/attempt-policy.ts"
+import { retryAfterOf } from "../../flow/delivery/attempts.ts"
+import { RESEND_DELAYS } from "../../flow/delivery/resender.ts"
+import type { Sender } from "../../flow/delivery/sender.ts"
+import { Senders } from "../../flow/delivery/senders.ts"
+import { type NetworkFault, OwnedNetwork } from "../../flow/ownership/owned-network.ts"
+import { retryDelayMs } from "../../model/policy.ts"
+import type { AutoReplayKey } from "../../storage/dead-letter.ts"
+import { type Replays, sinkRefusal } from "./replays.ts"
+
+/** Rows per read, which keeps it to a few ms. */
+const PAGE = 1_000
+
+/** Whether a monitor's matches may be sent now. */
+type IsActive = (monitor: string) => boolean
+
+const replayToSink = Effect.fnUntraced(function* (
+  replays: Replays,
+  isActive: IsActive,
+  sink: string,
+  sender: Sender,
+): Effect.fn.Return<never, NetworkFault, OwnedNetwork> {
+  const { network, storage, sinkHandle } = yield* OwnedNetwork
+  const clock = yield* Clock.Clock
+  const handle = sinkHandle(sink)
+  /** How many rounds each dead letter has ended, by `seq`. */
+  const failures = new Map<number, number>()
+  let roundsSinceSuccess = 0
+  let retryAfterMs: number | null = null
+
+  const hasLetters = Effect.map(storage.autoReplays(network, sink, { after: 0, limit: 1 }), ({ length }) => length > 0)
+
+  const allLetters = Stream.paginate(0, (after) =>
+    Effect.map(
+      storage.autoReplays(network, sink, { after, limit: PAGE }),
+      (page) => [page, page.length < PAGE ? Option.none() : Option.some(page.at(-1)!.died)] as const,
+    ),
+  ).pipe(Stream.runCollect)
+
+  /** The policy is asked just before the attempt, so it sees a change that was made while the replay waited for its turn. */
+  const oneAttempt = ({ kind, monitor }: AutoReplayKey): AttemptPolicy => ({
+    next: ({ retry, isDestination }) =>
+      isDestination || (kind === "match" && !isActive(monitor)) ? null : { ...retry, maxAttempts: 1 },
+    ended: (result) => {
+      retryAfterMs = result._tag === "Dead" && result.failure !== null ? retryAfterOf(result.failure) : null
+    },
+  })
+
+  /** Replays a dead letter, and counts a match towards the throttle. Returns null if that has no room. */
+  const replay = Effect.fnUntraced(function* (letter: AutoReplayKey) {
+    const sending = replays.sendAutomatically({ seq: letter.seq, sink }, oneAttempt(letter))
+    const throttle = handle.runtime?.throttle ?? null
+    if (throttle === null || letter.kind === "retracted") return yield* sending
+
+    const { throttleWindow } = sender
+    if (throttleWindow.left(throttle, clock.currentTimeMillisUnsafe()) === 0) return null
+    const reservation = throttleWindow.reserve(throttle, 1, clock.currentTimeMillisUnsafe())
+    yield* Effect.addFinalizer(() => Effect.sync(() => throttleWindow.giveBack(reservation)))
+    const replayed = yield* sending
+    if (replayed._tag === "Delivered") throttleWindow.spend(throttle, reservation, clock.currentTimeMillisUnsafe())
+    return replayed
+  }, Effect.scoped)
+
+  const failuresOf = ({ seq }: AutoReplayKey) => failures.get(seq) ?? 0
+
+  const round = Effect.gen(function* () {
+    for (const letter of (yield* allLetters).toSorted((a, b) => failuresOf(a) - failuresOf(b))) {
+      const replayed = yield* replay(letter)
+      if (replayed?._tag === "Delivered") {
+        roundsSinceSuccess = 0
+        failures.delete(letter.seq)
+      } else if (replayed?._tag === "Dead" && replayed.autoReplay) {
+        failures.set(letter.seq, failuresOf(letter) + 1)
+        return
+      }
+    }
+  })
+
+  while (true) {
+    yield* sender.autoReplayStored.wait()
+    roundsSinceSuccess = 0
+    while (yield* hasLetters) {
+      if (sinkRefusal(sink, handle) !== null) {
+        yield* handle.changed
+        roundsSinceSuccess = 0
+        continue
+      }
+      roundsSinceSuccess++
+      yield* Effect.sleep(retryDelayMs(RESEND_DELAYS, roundsSinceSuccess, yield* Random.next, retryAfterMs))
+      retryAfterMs = null
+      yield* round
+    }
+    failures.clear()
+  }
+})
+
+/** Replays the dead letters with `autoReplay` of all sinks of a network, for as long as this process owns it. */
+export const replayAutomatically = Effect.fnUntraced(function* (replays: Replays, isActive: IsActive) {
+  const { network, storage } = yield* OwnedNetwork
+  const senders = yield* Senders
+  for (const { sink } of yield* storage.deadLetterCounts(network)) senders.of(sink).autoReplayStored.notify()
+  return yield* senders.runForEach((sender, sink) => replayToSink(replays, isActive, sink, sender))
+})

@@ -1,0 +1,340 @@
+/* A ledger behind a webhook gets its payments once it is back, without an operator and without a safe option. */
+import { assert, describe, it } from "@effect/vitest"
+import { Effect, Exit, Layer, Scope } from "effect"
+import { Blockwatcher, endOf, faults, Transient } from "../../../../core/index.ts"
+import { SinkPlugin } from "../../../../core/plugin/index.ts"
+import { restore } from "../../../../core/storage/backup/restore.ts"
+import webhook from "../../../../plugins/sinks/webhook/index.ts"
+import { lettersIn, lettersOf, waitForLetters } from "../../../support/dead-letters.ts"
+import { fast } from "../../../support/host-sinks.ts"
+import { waitForEnd, waitForNetwork } from "../../../support/network.ts"
+import { type Answer, respond, startReceiver } from "../../../support/receiver.ts"
+import { resourcesOf } from "../../../support/runtime.ts"
+import { allTransfers, transfer } from "../../../support/scripted-network.ts"
+import { ScriptedFeed, scriptedSource } from "../../../support/scripted-source.ts"
+import { describeEachDatabase } from "../../../support/suites/databases.ts"
+import { waitFor, waitUntil } from "../../../support/wait.ts"
+import { backUp, newPath, onNewPostgres, onSqlite } from "../../storage/backup/databases.ts"
+
+const DATABASES = { SQLite: Effect.map(newPath, onSqlite), PostgreSQL: onNewPostgres }
+
+const alarm = (value: number) => ({ name: "Alarm", value: BigInt(value) })
+
+/** A source whose transfers are payments, and whose alarms are not. */
+const sourceOf = (feed: ScriptedFeed): ReturnType<typeof scriptedSource> => {
+  const source = scriptedSource(feed)
+  const payments = (name: string) => (name === "Transfer" ? { paymentId: "block.hash" } : {})
+  return { ...source, describe: (selector) => ({ ...source.describe(selector), ...payments(selector.name) }) }
+}
+
+/** A webhook's receiver that books what it accepts. It sees each request as `+100` for a match or `-100` for its retraction. */
+const startLedger = Effect.gen(function* () {
+  const receiver = yield* startReceiver()
+  const values = new Map<string, number>()
+  const credits = new Map<string, number>()
+  const ledger = {
+    url: receiver.origin,
+    requests: [] as Array<string>,
+    answer: (_request: string): number | Answer => 200,
+    balance: () => credits.values().reduce((sum, value) => sum + value, 0),
+    waitForBalance: (balance: number) =>
+      waitFor(`the balance is ${balance}`, Effect.sync(ledger.balance), (now) => now === balance, 60_000),
+    count: (request: string) => ledger.requests.filter((one) => one === request).length,
+  }
+  receiver.always(({ body }) => {
+    const { type, id, match_id, event } = JSON.parse(body.toString())
+    if (type === "match") values.set(id, Number(event.args.value))
+    const request = type === "match" ? `+${values.get(id)}` : `-${values.get(match_id)}`
+    ledger.requests.push(request)
+    const answer = ledger.answer(request)
+    if (answer === 200 && type === "match") credits.set(id, values.get(id)!)
+    if (answer === 200 && type === "retracted") credits.delete(match_id)
+    return typeof answer === "number" ? respond(answer) : answer
+  })
+  return ledger
+})
+
+interface Setup {
+  readonly on?: keyof typeof DATABASES
+  readonly sink?: object
+  readonly plugins?: ReadonlyArray<SinkPlugin>
+}
+
+/** The monitors `all` (payments) and `alarms` send to the ledger. Its retries are quick, which only shortens the tests. */
+const setUp = Effect.fnUntraced(function* ({ on = "SQLite", sink = {}, plugins = [] }: Setup = {}) {
+  const database = yield* DATABASES[on]
+  const feed = new ScriptedFeed()
+  const ledger = yield* startLedger
+  const resources = {
+    networks: [{ id: "test", module: "scripted", config: {} }],
+    sinks: [{ id: "ledger", module: "webhook", config: { url: ledger.url }, retry: fast, ...sink }],
+    monitors: [allTransfers(["ledger"]), allTransfers(["ledger"], { id: "alarms", selector: { name: "Alarm" } })],
+  }
+  const start = Effect.gen(function* () {
+    const scope = yield* Scope.fork(yield* Effect.scope)
+    const storage = Layer.fresh(database.storage)
+    const layer = Blockwatcher.layer({ storage, plugins: [sourceOf(feed), webhook, ...plugins], resources })
+    const runtime = yield* Layer.buildWithScope(layer, scope)
+    /** Lets a new payment fail once, and waits until it is sent again. Earlier dead letters have had their turn by then. */
+    const afterRound = Effect.fnUntraced(function* (value: number) {
+      const request = `+${value}`
+      ledger.answer = (one) => (one === request && ledger.count(request) === 1 ? 404 : 200)
+      feed.append([transfer(value)])
+      yield* waitUntil("the payment is sent again", () => ledger.count(request) === 2, 60_000)
+    })
+    const stop = Scope.close(scope, Exit.void)
+    return { runtime, resources: resourcesOf(runtime), letters: lettersIn(runtime), afterRound, stop }
+  })
+  return { database, feed, ledger, start, ...(yield* start) }
+})
+
+describeEachDatabase("a payment's dead letter on %s", (on) => {
+  it.live("is sent again after used-up retries, 401, 403, 404 or 405, and also after a restart", () =>
+    Effect.gen(function* () {
+      const { feed, ledger, runtime, stop, start } = yield* setUp({ on })
+      const statuses = [503, 429, 401, 403, 404, 405]
+      ledger.answer = Number
+      feed.append(...statuses.map((status) => [transfer(status)]))
+      yield* waitForLetters(runtime, statuses.length)
+      yield* stop
+      ledger.answer = () => 200
+      const restarted = yield* start
+      yield* ledger.waitForBalance(statuses.reduce((sum, value) => sum + value))
+      yield* waitForLetters(restarted.runtime, 0)
+    }),
+  )
+
+  it.live("is sent again if it is a refused retraction", () =>
+    Effect.gen(function* () {
+      const { feed, ledger, runtime } = yield* setUp({ on, sink: { buffer: "DURABLE" } })
+      feed.append([transfer(100)])
+      yield* ledger.waitForBalance(100)
+      ledger.answer = () => (ledger.count("-100") === 1 ? 404 : 200)
+      feed.fork(0, "other", [])
+      yield* ledger.waitForBalance(0)
+      yield* waitForLetters(runtime, 0)
+    }),
+  )
+
+  it.live("stays after 400 or 422, a discard or a reorg, and so does that of an alarm", () =>
+    Effect.gen(function* () {
+      const { feed, ledger, runtime, letters, afterRound } = yield* setUp({ on })
+      // The payment of 5 is refused for good only when it is sent again.
+      const statuses: Record<string, number> = { "+400": 400, "+422": 422, "+5": 422 }
+      ledger.answer = (request) => (request === "+5" && ledger.count("+5") === 1 ? 404 : (statuses[request] ?? 404))
+      feed.append([transfer(5)], [transfer(400)], [transfer(422)], [transfer(10)], [alarm(20)], [transfer(30)])
+      yield* waitForLetters(runtime, 6)
+      yield* letters.discard((yield* lettersOf(runtime))[3]!.id)
+      feed.fork(5, "other", [])
+      yield* waitForLetters(runtime, 6)
+      yield* waitUntil("it is refused for good", () => ledger.count("+5") === 2, 60_000)
+      yield* afterRound(1)
+      assert.strictEqual(ledger.balance(), 1)
+    }),
+  )
+
+  it.live.each(["an upgrade", "a restore"])("is left to the operator after %s, even if a replay then fails", (event) =>
+    Effect.gen(function* () {
+      const { database, feed, ledger, runtime, stop, start } = yield* setUp({ on })
+      ledger.answer = () => 503
+      feed.append([transfer(100)])
+      yield* waitForLetters(runtime, 1)
+      yield* stop
+      if (event === "an upgrade") yield* database.makeOld("0028-unconfirmed")
+      else yield* restore(database, yield* backUp(database), "new-generation")
+      const next = yield* start
+      const [letter] = yield* lettersOf(next.runtime)
+      assert.isFalse((yield* next.letters.replay(letter!.id)).delivered)
+      yield* next.afterRound(1)
+      assert.strictEqual(ledger.balance(), 1)
+    }),
+  )
+
+  it.live("has a fault that asks for a replay only if it is not sent again", () =>
+    Effect.gen(function* () {
+      const { feed, ledger, runtime } = yield* setUp({ on })
+      ledger.answer = Number
+      feed.append([transfer(404)], [transfer(422)])
+      yield* waitForLetters(runtime, 2)
+      const found = (yield* Effect.provide(faults, runtime)).filter(({ cause }) => cause === "dead_letters")
+      const remedyOf = (status: number) => found.find(({ text }) => text.includes(`HTTP ${status}`))!.remedy
+      assert.include(remedyOf(404), "automatically")
+      assert.include(remedyOf(422), "dead-letters replay")
+    }),
+  )
+})
+
+describe("a payment that is sent again", () => {
+  it.live("costs a receiver that is down one request in each round", () =>
+    Effect.gen(function* () {
+      const { feed, ledger } = yield* setUp()
+      const repeatedAt: Array<number> = []
+      ledger.answer = (request) => {
+        if (ledger.count(request) > 1) repeatedAt.push(Date.now())
+        return repeatedAt.length < 2 ? 404 : 200
+      }
+      feed.append(...[1, 2, 4, 8].map((value) => [transfer(value)]))
+      yield* ledger.waitForBalance(15)
+      assert.isAtLeast(repeatedAt[1]! - repeatedAt[0]!, 1_000)
+    }),
+  )
+
+  it.live("does not delay Bob if the receiver always answers 404 for Alice", () =>
+    Effect.gen(function* () {
+      const { feed, ledger } = yield* setUp()
+      ledger.answer = (request) => (request === "+100" || (request === "+2" && ledger.count("+2") === 1) ? 404 : 200)
+      feed.append([transfer(100)], [transfer(1)], [transfer(2)])
+      yield* ledger.waitForBalance(3)
+    }),
+  )
+
+  it.live("waits for room in the throttle", () =>
+    Effect.gen(function* () {
+      const { feed, ledger } = yield* setUp({ sink: { throttle: { maxDeliveries: 2, windowMs: 2_000 } } })
+      const start = Date.now()
+      feed.append(...[1, 2, 4, 8, 16].map((value) => [transfer(value)]))
+      yield* ledger.waitForBalance(31)
+      assert.isAtLeast(Date.now() - start, 2 * 2_000, "five payments need three windows")
+    }),
+  )
+
+  it.live.each(["an operator", "a 410"])("follows the resuming of a sink that %s has paused", (by) =>
+    Effect.gen(function* () {
+      const { feed, ledger, runtime, resources } = yield* setUp()
+      feed.append([transfer(100)])
+      yield* ledger.waitForBalance(100)
+      if (by === "an operator") yield* resources.pauseSink("ledger")
+      else ledger.answer = () => 410
+      feed.fork(0, "other", [transfer(1)], [transfer(2)])
+      yield* waitForLetters(runtime, 3)
+      ledger.answer = () => 200
+      yield* resources.resumeSink("ledger")
+      yield* ledger.waitForBalance(3)
+    }),
+  )
+
+  it.live("waits while its monitor is disabled or its network is paused, unlike a retraction", () =>
+    Effect.gen(function* () {
+      const { feed, ledger, runtime, resources } = yield* setUp()
+      feed.append([], [transfer(100)], [transfer(10)], [transfer(20)])
+      ledger.answer = (request) => (request === "+10" || request === "+20" ? 200 : 404)
+      yield* ledger.waitForBalance(30)
+      feed.fork(2, "other", [], [])
+      yield* waitForLetters(runtime, 3)
+
+      yield* resources.putMonitor(allTransfers(["ledger"], { enabled: false }))
+      ledger.answer = (request) => (request === "-20" ? 404 : 200)
+      yield* ledger.waitForBalance(20)
+      const refusals = ledger.count("-20")
+      yield* waitUntil("another round has come", () => ledger.count("-20") > refusals, 60_000)
+      assert.strictEqual(ledger.balance(), 20)
+
+      yield* resources.pauseNetwork("test")
+      yield* waitForNetwork(runtime, "it is paused", ({ state }) => state === "PAUSED")
+      yield* resources.putMonitor(allTransfers(["ledger"]))
+      ledger.answer = () => 200
+      yield* ledger.waitForBalance(0)
+      yield* waitForLetters(runtime, 1)
+
+      yield* resources.resumeNetwork("test")
+      yield* ledger.waitForBalance(100)
+    }),
+  )
+
+  it.live("never goes to a chat", () =>
+    Effect.gen(function* () {
+      const posted: Array<string> = []
+      const plugin = SinkPlugin.make({
+        ...webhook,
+        name: "chat",
+        destination: true,
+        make: () =>
+          Effect.succeed({
+            timeoutMs: 1_000,
+            deliver: (_, { id }) => (posted.push(id), new Transient({ reason: "down" })),
+          }),
+      })
+      const { ledger, runtime, resources, afterRound } = yield* setUp({ plugins: [plugin] })
+      yield* resources.putSink({
+        id: "chat",
+        module: "chat",
+        config: { url: ledger.url },
+        buffer: "MEMORY",
+        retry: fast,
+      })
+      yield* resources.putMonitor(allTransfers(["ledger", "chat"]))
+      yield* afterRound(1)
+      yield* afterRound(2)
+      yield* waitForLetters(runtime, 2)
+      assert.lengthOf(posted, 2 * fast.maxAttempts)
+    }),
+  )
+
+  it.live("can be discarded during an attempt", () =>
+    Effect.gen(function* () {
+      const { feed, ledger, letters, afterRound } = yield* setUp()
+      ledger.answer = () => (ledger.requests.length === 1 ? 404 : respond(404, { afterMs: 500 }))
+      feed.append([transfer(100)])
+      yield* waitUntil("it is sent again", () => ledger.count("+100") === 2, 60_000)
+      assert.strictEqual(yield* letters.discardAll({ sink: "ledger" }), 1)
+      yield* afterRound(1)
+      assert.strictEqual(ledger.balance(), 1)
+    }),
+  )
+})
+
+describe("a payment's refused retraction", () => {
+  it.live("holds up no deposit or alarm of a DURABLE sink, even if it later fails with 503", () =>
+    Effect.gen(function* () {
+      const { feed, ledger } = yield* setUp({ sink: { buffer: "DURABLE" } })
+      feed.append([transfer(100)], [transfer(200)])
+      yield* ledger.waitForBalance(300)
+      ledger.answer = (request) => (request.startsWith("+") ? 200 : ledger.count(request) === 1 ? 404 : 503)
+      feed.fork(1, "other", [transfer(1)], [alarm(2)])
+      yield* ledger.waitForBalance(303)
+      yield* waitUntil("it is sent again", () => ledger.count("-200") >= 2, 60_000)
+      // Another dead retraction makes the sink look for those that must go first.
+      feed.fork(2, "third", [transfer(4)], [alarm(8)])
+      yield* ledger.waitForBalance(315)
+    }),
+  )
+
+  it.live("is not sent after a later life of its match", () =>
+    Effect.gen(function* () {
+      const { feed, ledger, runtime, resources, afterRound } = yield* setUp()
+      feed.append([], [transfer(100)])
+      yield* waitForEnd(runtime, 2)
+      ledger.answer = (request) => (request === "-100" ? 404 : 200)
+      yield* resources.rewindNetwork("test", endOf(1))
+      yield* waitUntil("the match has returned", () => ledger.count("+100") === 2, 60_000)
+      yield* afterRound(1)
+      assert.strictEqual(ledger.balance(), 101)
+    }),
+  )
+
+  it.live("is not overtaken by a later life of its match while it is on its way", () =>
+    Effect.gen(function* () {
+      const { feed, ledger, runtime, resources } = yield* setUp()
+      feed.append([], [transfer(100)])
+      yield* waitForEnd(runtime, 2)
+      yield* resources.pauseNetwork("test")
+      let answeredAt = Infinity
+      let returnedAt = 0
+      ledger.answer = (request) => {
+        if (request === "+100") {
+          returnedAt = Date.now()
+          return 200
+        }
+        if (ledger.count("-100") === 1) return 404
+        answeredAt = Date.now() + 1_000
+        return respond(200, { afterMs: 1_000 })
+      }
+      yield* resources.rewindNetwork("test", endOf(1))
+      yield* waitUntil("it is sent again", () => ledger.count("-100") === 2, 60_000)
+      yield* resources.resumeNetwork("test")
+      yield* waitUntil("the match has returned", () => ledger.count("+100") === 2, 60_000)
+      yield* waitForLetters(runtime, 0)
+      assert.isAtLeast(returnedAt, answeredAt - 5)
+    }),
+  )
+})
