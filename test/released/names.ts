@@ -8,7 +8,7 @@ import { Editor } from "../support/editor.ts"
 import { graphqlData } from "../support/graphql.ts"
 import { temporaryFolder } from "../support/process.ts"
 import { distinct } from "./shapes.ts"
-import { commands, launch, runCommand } from "./surface.ts"
+import { commands, launch, runCommand } from "./command.ts"
 
 /** Each export with its members, as in `blockwatcher: Feed.stream`. The manual tells users to avoid the tagged ones. */
 const exported = (root: string) =>

@@ -103,7 +103,7 @@ export const makeChain = (
   nodes: Nodes,
   usePeer: UsePeer,
   host: FunctionHost,
-  { chain_id: chainId, requests_per_second: perSecond = Number.POSITIVE_INFINITY, trust_logs }: Config,
+  { chain_id: chainId, requests_per_second: perSecond = Number.POSITIVE_INFINITY, trust_logs = false }: Config,
 ): Chain => {
   const peers = new Peers(usePeer)
   const spareRate = (most: number) => Math.min(most, perSecond / 4)

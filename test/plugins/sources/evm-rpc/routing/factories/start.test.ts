@@ -1,6 +1,6 @@
 import { join } from "node:path"
 import { assert, it } from "@effect/vitest"
-import { Effect, Struct } from "effect"
+import { Effect } from "effect"
 import evmRpc from "../../../../../../plugins/sources/evm-rpc/index.ts"
 import { SimulatedChain } from "../../../../../../server/devnet/simulated/chain.ts"
 import { simulatedNode } from "../../../../../../server/devnet/simulated/node.ts"
@@ -38,8 +38,7 @@ it.live("a stored one without start still searches from the network's start, als
     const { chain, config } = yield* setUp
     const path = join(yield* temporaryFolder, "rows.db")
     const monitors = [monitor("pools", ofChildren())]
-    const describe: typeof evmRpc.describe = (selector) =>
-      Struct.omit(evmRpc.describe(selector) as never, ["tolerated"])
+    const describe: typeof evmRpc.describe = (selector) => ({ ...evmRpc.describe(selector), tolerated: [] })
     yield* Effect.scoped(watch(config, monitors, { path, plugin: { ...evmRpc, describe } }))
 
     const { reach, events, resources } = yield* watch(config, monitors, { path })
