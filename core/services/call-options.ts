@@ -21,6 +21,7 @@ const RANGE = { from: true, to: true, since: true, until: true, last: true }
 const LETTERS = { network: true, sink: true, monitor: true, kind: true, ended: true, group: true }
 const DELIVERIES = { state: true, action: true, store: true, matchId: true }
 const MANY_DELIVERIES = { states: true, action: true, code: true, store: true, after: true, limit: true }
+const OUTCOME = { done: true, result: true }
 const MATCHES = {
   network: true,
   monitor: true,
@@ -65,6 +66,7 @@ const CHECKED = {
   actions: {
     list: [{ ...DELIVERIES, states: true, after: true, limit: true, newestFirst: true }],
     count: [DELIVERIES],
+    resolve: [null, OUTCOME],
     retryAll: [MANY_DELIVERIES],
     cancelAll: [MANY_DELIVERIES],
   },

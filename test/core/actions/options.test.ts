@@ -1,9 +1,10 @@
 import { assert, describe, it } from "@effect/vitest"
-import { Schema } from "effect"
+import { Effect, Layer, Schema } from "effect"
 import { expect } from "vitest"
 import { follow } from "../../../client/index.ts"
 import {
   Action,
+  Actions,
   Blockwatcher,
   EventStore,
   EventType,
@@ -103,6 +104,15 @@ describe("an unknown option", () => {
     await expect(start({ resources: { sinks: [sink] } })).rejects.toThrow('did you mean "confirmations"?')
   })
 
+  it("of Actions.layer stops its start", async () => {
+    const settings = { concurrency: 1, drainTimeoutMs: 1, retentionMs: 1, unknownTimeout: 1 }
+    const layer = Actions.layer<never>(unchecked({ actions: [], settings, services: "a" }))
+    const starting = Layer.build(Layer.provide(layer, layerSqlite({ path: ":memory:" })))
+    const { message } = await Effect.runPromise(Effect.scoped(Effect.flip(starting)))
+    assert.include(message, suggesting("services", "service"))
+    assert.include(message, suggesting("settings.unknownTimeout", "unknownTimeoutMs"))
+  })
+
   it("of a call to a running program fails that call, which changes nothing", async () => {
     await using app = await start({ actions: [Action.async(idle)] })
     await expect(app.emit(Asked, null, unchecked({ keys: "a" }))).rejects.toThrow(suggesting("keys", "key"))
@@ -112,6 +122,8 @@ describe("an unknown option", () => {
     assert.isEmpty(await app.resources.lists())
     const retrying = app.actions.retryAll(unchecked({ states: ["failed"], actions: ["a"] }))
     await expect(retrying).rejects.toThrow(suggesting("actions", "action"))
+    await expect(app.actions.resolve("1", unchecked({ Done: true }))).rejects.toThrow(suggesting("Done", "done"))
+    await expect(app.actions.retire("mail", unchecked({ dryrun: true }))).rejects.toThrow("dryRun")
     const discarding = app.deadLetters.discardAll(unchecked({ network: "eth", sinks: ["a"] }))
     await expect(discarding).rejects.toThrow(suggesting("sinks", "sink"))
     await expect(app.feed.open(unchecked({ After: "0" }))).rejects.toThrow(suggesting("After", "after"))
