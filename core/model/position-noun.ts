@@ -10,8 +10,7 @@ export type PositionNoun = "block" | "position"
 export const positionNoun = (isChain: boolean): PositionNoun => (isChain ? "block" : "position")
 
 /**
- * Whether a source reads a chain. A plugin that does not say gets the words of a chain if its events
- * have a field `block`.
+ * Whether a source reads a chain. A plugin that does not say gets the words of a chain if its events have a field `block`.
  *
  * @param fields an event, or the types of its fields
  */

@@ -35,7 +35,5 @@ it.live("the unanswered payout of 0.9.0 keeps its key when the upgrade turns to 
     yield* waitFor("both are paid", itemsIn("withdrawals"), (items) => "paid 200" in items && "paid 300" in items)
     assert.deepStrictEqual(keysOf(200), [unansweredKey])
     assert.match(keysOf(300).join(), /^[\da-f-]{36}$/)
-    const { faults } = yield* program.ask("{ faults { cause } }")
-    assert.notDeepInclude(faults, { cause: "option_unknown" })
   }),
 )

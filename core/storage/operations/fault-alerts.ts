@@ -5,7 +5,7 @@ import { type Database, type Read, run } from "../queries.ts"
 import { type Sql, sql } from "../sql.ts"
 
 /** Starts the slot of a notice. No id of a sink or name of a host has a colon. */
-export const NOTICE_SLOT = "notice:"
+const NOTICE_SLOT = "notice:"
 
 /** An alert about faults, a notice, or the sign of life of a process that sends them. See fault-alerts/store.ts. */
 export interface FaultRow {
