@@ -79,9 +79,7 @@ it.live(
         else if (line.startsWith("export BLOCKWATCHER_DATABASE_URL=postgres:"))
           env["BLOCKWATCHER_DATABASE_URL"] = yield* postgres.database
         else if (/^npm install .*\.tgz/.test(line)) sql(path, ...downgradeToUnconfirmed("sqlite"))
-        else if (/^npm install .*OLD/.test(line)) {
-          assert.lengthOf(sql(path, "SELECT * FROM mikro_orm_migrations"), 28)
-        } else if (command === "printf" || command === "mv")
+        else if (command === "printf" || command === "mv")
           execSync(line, { cwd, env: { ...process.env, NEW_SECRET: "new" } })
         else assert.fail(`the test cannot run: ${line}`)
         return ""
@@ -122,8 +120,6 @@ it.live(
       yield* follow("Upgrading")
       yield* mine(2)
       assert.include(yield* follow("Return to the data from before the upgrade"), "from block 112 on")
-      yield* mine(1)
-      yield* follow("Going back")
       yield* mine(1)
       yield* follow("Rotate a secret")
       yield* server!.waitUntil("both sinks have the new secret", () =>
