@@ -138,6 +138,7 @@ export const makeOperatorSteps = (scene: Scene, server: Server, ledger: Ledger, 
     if (way === "lost file") for (const suffix of ["", "-wal", "-shm"]) rmSync(scene.database + suffix, { force: true })
     const mode = way === "new generation" ? "new-generation" : "auto"
     const { isNewGeneration, takenOver, forgotten } = await Effect.runPromise(restore(database, file, mode))
+    if (isNewGeneration) ledger.noteRestore?.()
     const later = server.stored.filter((id) => !networks.includes(id))
     server.stored = takenOver === null ? networks : [...networks, ...later]
     if (way !== "lost file" && layout.deletions > deletions) ledger.noteReturnedMonitors?.()

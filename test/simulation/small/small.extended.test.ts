@@ -38,6 +38,7 @@ const REACHED = [
   "a rejected repeat of a paid call",
   "a rejected repeat of an unpaid call",
   "a returned deposit that is applied again",
+  "take the ledger away",
 ]
 
 it(

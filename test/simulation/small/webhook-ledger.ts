@@ -1,4 +1,7 @@
-/* A ledger that gets signed webhooks and uses `receive`, behind a proxy that fails. */
+/*
+ * A ledger that gets signed webhooks and uses `receive`, behind a proxy that fails. If all its matches are payments, its
+ * operator replays nothing, except the dead letters that came back with a restore.
+ */
 import { buffer } from "node:stream/consumers"
 import { Effect } from "effect"
 import { isAfter, type Match, receive, ReceiveError, type WebhookRequest } from "../../../client/index.ts"
@@ -16,21 +19,25 @@ const SINK = "ledger"
 
 const MISHAPS = ["unavailable", "rate limit", "not found", "too large", "slow", "lost answer", "late request"] as const
 
-const STATUSES = { unavailable: 503, "rate limit": 429, "not found": 404, "too large": 413 }
+const STATUSES = { unavailable: 503, "rate limit": 429, "not found": 404 }
 
 export const startWebhookLedger = Effect.fnUntraced(function* (scene: Scene) {
   const { oracle, log, report } = scene
   const [random, moments] = [scene.randomFor("ledger"), scene.randomFor("webhooks")]
-  const policies = {
+  const getsOnlyPayments = scene.layout.includesPayment
+  const tuned = {
     buffer: random.pick(["MEMORY", "DURABLE"]),
     retry: { maxAttempts: random.pick([3, 1000]), initialBackoffMs: 200, maxBackoffMs: 2000 },
     ...random.pick([{}, { concurrency: 4 }, { aggregate: { windowMs: 200, maxBatch: 5 } }]),
   }
+  const policies = getsOnlyPayments && random.chance(0.6) ? {} : tuned
   log(`a webhook: ${JSON.stringify(policies)}`)
   const held = new Map<string, Match<PaymentEvent>>()
   const credits = () => Array.from(held.values(), ({ id, event }) => creditOf(id, event))
   const store = new Map<string, string>()
   let failingShare = 0
+  let outage: { readonly status: number | null; readonly until: number } = { status: null, until: 0 }
+  let restoredAt = 0
 
   const takeBack = (id: string) => {
     if (!held.has(id)) return report(`${id} is reverted, but not held`)
@@ -61,6 +68,7 @@ export const startWebhookLedger = Effect.fnUntraced(function* (scene: Scene) {
 
   /** Returns the status, or null to close the connection. */
   const proxy = async (request: WebhookRequest): Promise<number | null> => {
+    if (Date.now() < outage.until) return outage.status
     if (!moments.chance(failingShare)) return forward(request)
     const mishap = moments.pick(MISHAPS)
     log(`the proxy: ${mishap}`)
@@ -72,6 +80,9 @@ export const startWebhookLedger = Effect.fnUntraced(function* (scene: Scene) {
       case "late request":
         setTimeout(() => forward(request), moments.between(1, 10 * STEP_MS))
         return 504
+      case "too large":
+        // A single payment that is too large is refused for good.
+        return getsOnlyPayments && !String(request.body).startsWith('{"type":"digest"') ? 404 : 413
       default:
         return STATUSES[mishap]
     }
@@ -82,6 +93,22 @@ export const startWebhookLedger = Effect.fnUntraced(function* (scene: Scene) {
     const status = body && (await proxy({ headers: request.headers, body }))
     if (status === null) response.destroy()
     else response.writeHead(status).end()
+  })
+
+  /** An outage ends only with time, so that it outlasts every retry. */
+  const beginOutage = () => {
+    const seconds = random.pick([1, 30, 150])
+    outage = { status: random.pick([404, 404, 401, 503, null]), until: Date.now() + seconds * 1000 }
+    log(`the ledger's proxy answers ${outage.status ?? "nothing"} for ${seconds} s`)
+  }
+
+  const replayRestored = Effect.fnUntraced(function* (network: string) {
+    const letters = yield* DeadLetters
+    for (const { node } of (yield* letters.list({ network, first: 1000, after: null })).items) {
+      if (node.createdAt > restoredAt) continue
+      if (node.replayable) yield* letters.replay(node.id)
+      else if (node.warning !== undefined) yield* letters.offerRetractions(network, SINK)
+    }
   })
 
   const config = { url, signing_secrets: ["env:SECRET"] }
@@ -105,6 +132,7 @@ export const startWebhookLedger = Effect.fnUntraced(function* (scene: Scene) {
         failingShare = random.pick([0.3, 0.8])
         addFault(scene, "the ledger's proxy fails", () => (failingShare = 0))
       },
+      ...(getsOnlyPayments && { "take the ledger away": beginOutage }),
       "pause or resume the sink": () => {
         const command = random.pick(["pauseSink", "resumeSink", "resumeSink"] as const)
         log(command)
@@ -115,11 +143,16 @@ export const startWebhookLedger = Effect.fnUntraced(function* (scene: Scene) {
       const [resources, letters] = [yield* Resources, yield* DeadLetters]
       if ((yield* resources.sinks)[0]!.state === "PAUSED") yield* resources.resumeSink(SINK)
       for (const network of yield* storedNetworks) {
-        yield* letters.offerRetractions(network, SINK)
-        yield* letters.replayAll({ network }, 1000)
+        if (getsOnlyPayments) {
+          yield* replayRestored(network)
+        } else {
+          yield* letters.offerRetractions(network, SINK)
+          yield* letters.replayAll({ network }, 1000)
+        }
       }
       return (yield* resources.networks).reduce((all, { inFlightEvents }) => all + inFlightEvents, 0)
     }),
+    noteRestore: () => (restoredAt = Date.now()),
     differences: () => [...oracle.differences(credits())],
   } satisfies Ledger
 })
