@@ -6,13 +6,14 @@
  * (`withAutoReplay` in attempts.ts decides). While a sink has such dead letters, the network's owner repeats this round:
  *
  * 1. Waits: up to 2 s at first and after a success, then twice as long each time, up to 15 s.
- * 2. Orders them by how many rounds each has ended, and then by age. So one that always fails does not block the others.
+ * 2. Orders them by age, but puts the recipients whose payments have ended a round last, in the order of those rounds. One
+ *    recipient's payments take turns in the same way. So neither a payment nor a recipient that always fails blocks the others.
  * 3. Replays each with one attempt, beside the sink's other deliveries. It skips a match whose monitor is disabled or
  *    deleted, whose network is paused, or for which the throttle has no room.
  * 4. Stops at the first that fails and keeps `autoReplay`, so a sink that is down gets one request in each round.
  *
- * For example, Alice's 100, Bob's 50 and Carol's 20 get a 404. The first round tries Alice's and fails. Then the receiver is
- * back. The second round delivers Bob's and Carol's, and then Alice's. Had that got a 422, it would be left to an operator.
+ * For example, Alice's 100, Alice's 20 and Bob's 50 get a 404. The first round tries the 100 and fails. Then the receiver is
+ * back. The second round delivers the 50, the 20 and the 100. Had one of them got a 422, it would be left to an operator.
  *
  * A retraction that has used up its retries is not sent here, but by resender.ts, ahead of later matches.
  */
@@ -23,6 +24,7 @@ import { RESEND_DELAYS } from "../../flow/delivery/resender.ts"
 import type { Sender } from "../../flow/delivery/sender.ts"
 import { Senders } from "../../flow/delivery/senders.ts"
 import { type NetworkFault, OwnedNetwork } from "../../flow/ownership/owned-network.ts"
+import { factsOf } from "../../model/match-facts.ts"
 import { retryDelayMs } from "../../model/policy.ts"
 import type { AutoReplayKey } from "../../storage/dead-letter.ts"
 import { type Replays, sinkRefusal } from "./replays.ts"
@@ -33,6 +35,20 @@ const PAGE = 1_000
 /** Whether a monitor's matches may be sent now. */
 type IsActive = (monitor: string) => boolean
 
+/** A dead letter, with what decides its place in a round. */
+interface Waiting extends AutoReplayKey {
+  /** The address that was paid. Retractions have none, and so count as one recipient. */
+  readonly recipient: string | undefined
+  /** The number of the last round that its failure has ended, or 0. */
+  failedIn: number
+}
+
+const inTurns = (oldestFirst: ReadonlyArray<Waiting>): ReadonlyArray<Waiting> => {
+  const letters = oldestFirst.toSorted((a, b) => a.failedIn - b.failedIn)
+  const lastFailures = new Map(letters.map(({ recipient, failedIn }) => [recipient, failedIn]))
+  return letters.toSorted((a, b) => lastFailures.get(a.recipient)! - lastFailures.get(b.recipient)!)
+}
+
 const replayToSink = Effect.fnUntraced(function* (
   replays: Replays,
   isActive: IsActive,
@@ -42,19 +58,29 @@ const replayToSink = Effect.fnUntraced(function* (
   const { network, storage, sinkHandle } = yield* OwnedNetwork
   const clock = yield* Clock.Clock
   const handle = sinkHandle(sink)
-  /** How many rounds each dead letter has ended, by `seq`. */
-  const failures = new Map<number, number>()
+  /** The dead letters of the last round, by `seq`. */
+  let known = new Map<number, Waiting>()
+  let rounds = 0
   let roundsSinceSuccess = 0
   let retryAfterMs: number | null = null
 
   const hasLetters = Effect.map(storage.autoReplays(network, sink, { after: 0, limit: 1 }), ({ length }) => length > 0)
+
+  const describe = Effect.fnUntraced(function* (key: AutoReplayKey): Effect.fn.Return<Waiting, NetworkFault> {
+    const payload = (yield* storage.deadLetter(network, key.seq))?.payload
+    const recipient = payload ? factsOf(JSON.parse(payload)).transfer?.address : undefined
+    return { ...key, recipient, failedIn: 0 }
+  })
 
   const allLetters = Stream.paginate(0, (after) =>
     Effect.map(
       storage.autoReplays(network, sink, { after, limit: PAGE }),
       (page) => [page, page.length < PAGE ? Option.none() : Option.some(page.at(-1)!.died)] as const,
     ),
-  ).pipe(Stream.runCollect)
+  ).pipe(
+    Stream.mapEffect((key) => (known.has(key.seq) ? Effect.succeed(known.get(key.seq)!) : describe(key))),
+    Stream.runCollect,
+  )
 
   /** The policy is asked just before the attempt, so it sees a change that was made while the replay waited for its turn. */
   const oneAttempt = ({ kind, monitor }: AutoReplayKey): AttemptPolicy => ({
@@ -80,16 +106,15 @@ const replayToSink = Effect.fnUntraced(function* (
     return replayed
   }, Effect.scoped)
 
-  const failuresOf = ({ seq }: AutoReplayKey) => failures.get(seq) ?? 0
-
   const round = Effect.gen(function* () {
-    for (const letter of (yield* allLetters).toSorted((a, b) => failuresOf(a) - failuresOf(b))) {
+    rounds++
+    const letters = yield* allLetters
+    known = new Map(letters.map((letter) => [letter.seq, letter]))
+    for (const letter of inTurns(letters)) {
       const replayed = yield* replay(letter)
-      if (replayed?._tag === "Delivered") {
-        roundsSinceSuccess = 0
-        failures.delete(letter.seq)
-      } else if (replayed?._tag === "Dead" && replayed.autoReplay) {
-        failures.set(letter.seq, failuresOf(letter) + 1)
+      if (replayed?._tag === "Delivered") roundsSinceSuccess = 0
+      if (replayed?._tag === "Dead" && replayed.autoReplay) {
+        letter.failedIn = rounds
         return
       }
     }
@@ -109,7 +134,7 @@ const replayToSink = Effect.fnUntraced(function* (
       retryAfterMs = null
       yield* round
     }
-    failures.clear()
+    known.clear()
   }
 })
 

@@ -117,11 +117,11 @@ export function* markRestored(network: string): Queries<void> {
 }
 
 /**
- * Leaves all dead letters to the operator, who may have discarded one since and credited it by hand. Returns how many were
- * to be replayed automatically.
+ * Leaves the dead letters that a network has got back to the operator, who may have discarded one since and credited it by
+ * hand. Returns how many were to be replayed automatically.
  */
-export const cancelAutoReplays = (): Queries<number> =>
-  run(sql`UPDATE deliveries SET auto_replay = NULL WHERE auto_replay = 1`)
+export const cancelAutoReplays = (network: string): Queries<number> =>
+  run(sql`UPDATE deliveries SET auto_replay = NULL WHERE network = $1 AND auto_replay = 1`, network)
 
 /** The cursor after which a network continues to read. Null if it has not started. */
 export function* resumeCursor(network: string): Queries<Cursor | null> {

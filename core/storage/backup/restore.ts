@@ -136,7 +136,8 @@ const prepare = (native: Native, replaced: string | null, { file, mode, fixed, n
   }
   const rereading = rereadingIn(native, "main")
   for (const { id } of lost) runQueries(markRestored(id))
-  const cancelledReplays = runQueries(cancelAutoReplays())
+  const broughtBack = takenOver === null ? networks : lost
+  const cancelledReplays = broughtBack.reduce((sum, { id }) => sum + runQueries(cancelAutoReplays(id)), 0)
   const hasOwners = column(native, "SELECT network FROM pipelines WHERE lease_owner IS NOT NULL").length > 0
   const consequences = readConsequences(native, replaced !== null, rereading, now)
   auditRestore(native, { time: now, file: basename(file), mode, isNewGeneration }, consequences)

@@ -61,8 +61,10 @@ export function* recoverFrom(loss: Loss, counters: ReadonlyArray<Counter>, gener
   for (const one of loss.rewinds) yield* rewind(one)
   const networks = (yield* all<[string]>(sql`SELECT id FROM networks`)).flat()
   yield* startGeneration(generation, networks)
-  for (const network of networks) yield* markRestored(network)
-  yield* cancelAutoReplays()
+  for (const network of networks) {
+    yield* markRestored(network)
+    yield* cancelAutoReplays(network)
+  }
   for (const sequence of SEQUENCES) yield* all(sql`SELECT setval(${sequence}, $1)`, firstNumber(generation))
   yield* run(
     sql`UPDATE pipelines SET lease_until = greatest(lease_until, extract(epoch FROM clock_timestamp()) * 1000 + $1)

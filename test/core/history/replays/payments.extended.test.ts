@@ -5,15 +5,21 @@ import { Blockwatcher, endOf, faults, Transient } from "../../../../core/index.t
 import { SinkPlugin } from "../../../../core/plugin/index.ts"
 import { restore } from "../../../../core/storage/backup/restore.ts"
 import webhook from "../../../../plugins/sinks/webhook/index.ts"
+import evmRpc from "../../../../plugins/sources/evm-rpc/index.ts"
+import { SimulatedChain } from "../../../../server/devnet/simulated/chain.ts"
+import { simulatedNode } from "../../../../server/devnet/simulated/node.ts"
+import { addressOf, TRANSFER, transfer as tokenTransfer } from "../../../../server/devnet/simulated/transfer.ts"
 import { lettersIn, lettersOf, waitForLetters } from "../../../support/dead-letters.ts"
+import { freePort } from "../../../support/free-port.ts"
 import { fast } from "../../../support/host-sinks.ts"
 import { waitForEnd, waitForNetwork } from "../../../support/network.ts"
 import { type Answer, respond, startReceiver } from "../../../support/receiver.ts"
-import { resourcesOf } from "../../../support/runtime.ts"
+import { resourcesOf, startRuntime } from "../../../support/runtime.ts"
 import { allTransfers, transfer } from "../../../support/scripted-network.ts"
 import { ScriptedFeed, scriptedSource } from "../../../support/scripted-source.ts"
 import { describeEachDatabase } from "../../../support/suites/databases.ts"
 import { waitFor, waitUntil } from "../../../support/wait.ts"
+import { SECRET } from "../../runtime/cluster/harness.ts"
 import { backUp, newPath, onNewPostgres, onSqlite } from "../../storage/backup/databases.ts"
 
 const DATABASES = { SQLite: Effect.map(newPath, onSqlite), PostgreSQL: onNewPostgres }
@@ -58,10 +64,11 @@ interface Setup {
   readonly on?: keyof typeof DATABASES
   readonly sink?: object
   readonly plugins?: ReadonlyArray<SinkPlugin>
+  readonly isCluster?: boolean
 }
 
 /** The monitors `all` (payments) and `alarms` send to the ledger. Its retries are quick, which only shortens the tests. */
-const setUp = Effect.fnUntraced(function* ({ on = "SQLite", sink = {}, plugins = [] }: Setup = {}) {
+const setUp = Effect.fnUntraced(function* ({ on = "SQLite", sink = {}, plugins = [], isCluster = false }: Setup = {}) {
   const database = yield* DATABASES[on]
   const feed = new ScriptedFeed()
   const ledger = yield* startLedger
@@ -73,7 +80,8 @@ const setUp = Effect.fnUntraced(function* ({ on = "SQLite", sink = {}, plugins =
   const start = Effect.gen(function* () {
     const scope = yield* Scope.fork(yield* Effect.scope)
     const storage = Layer.fresh(database.storage)
-    const layer = Blockwatcher.layer({ storage, plugins: [sourceOf(feed), webhook, ...plugins], resources })
+    const cluster = isCluster ? { address: `127.0.0.1:${yield* Effect.promise(freePort)}`, secret: SECRET } : undefined
+    const layer = Blockwatcher.layer({ storage, plugins: [sourceOf(feed), webhook, ...plugins], resources, cluster })
     const runtime = yield* Layer.buildWithScope(layer, scope)
     /** Lets a new payment fail once, and waits until it is sent again. Earlier dead letters have had their turn by then. */
     const afterRound = Effect.fnUntraced(function* (value: number) {
@@ -150,6 +158,23 @@ describeEachDatabase("a payment's dead letter on %s", (on) => {
     }),
   )
 
+  it.live("is still sent again after a restore that keeps the current deliveries", () =>
+    Effect.gen(function* () {
+      const { database, feed, ledger, runtime, stop, start } = yield* setUp({ on })
+      feed.append([])
+      yield* waitForEnd(runtime, 1)
+      const backup = yield* backUp(database)
+      ledger.answer = () => 404
+      feed.append([transfer(100)])
+      yield* waitForLetters(runtime, 1)
+      yield* stop
+      yield* restore(database, backup, "auto")
+      const next = yield* start
+      yield* next.afterRound(1)
+      assert.strictEqual(ledger.balance(), 101)
+    }),
+  )
+
   it.live("has a fault that asks for a replay only if it is not sent again", () =>
     Effect.gen(function* () {
       const { feed, ledger, runtime } = yield* setUp({ on })
@@ -164,7 +189,7 @@ describeEachDatabase("a payment's dead letter on %s", (on) => {
   )
 })
 
-describe("a payment that is sent again", () => {
+describe.concurrent("a payment that is sent again", () => {
   it.live("costs a receiver that is down one request in each round", () =>
     Effect.gen(function* () {
       const { feed, ledger } = yield* setUp()
@@ -188,6 +213,58 @@ describe("a payment that is sent again", () => {
     }),
   )
 
+  it.live("waits for one of Alice's refused payments at most, however many she has", () =>
+    Effect.gen(function* () {
+      const [alice, bob] = [3, 4]
+      const ofAlice = [10, 20, 30].map((value) => tokenTransfer(1, 2, alice, value))
+      const chain = new SimulatedChain().mine(1, [...ofAlice, tokenTransfer(1, 2, bob, 1)])
+      const config = { chain_id: chain.chainId, url: (yield* simulatedNode(chain)).url, confirmations: 0, start: 1 }
+      const selector = { kind: "event", address: addressOf(1), event: TRANSFER, include: ["payment"] }
+      const ledger = yield* startLedger
+      ledger.answer = (request) => (request === "+1" && ledger.count("+1") > 1 ? 200 : 404)
+      const resources = {
+        networks: [{ id: "test", module: "evm-rpc", config }],
+        sinks: [{ id: "ledger", module: "webhook", config: { url: ledger.url } }],
+        monitors: [allTransfers(["ledger"], { selector })],
+      }
+      yield* startRuntime({ plugins: [evmRpc, webhook], resources })
+      yield* ledger.waitForBalance(1)
+      assert.deepStrictEqual(ledger.requests.slice(4, 6), ["+10", "+1"])
+    }),
+  )
+
+  it.live(
+    "is sent by the next owner in a cluster, unless any server has discarded it",
+    () =>
+      Effect.gen(function* () {
+        const { feed, ledger, runtime, stop, start } = yield* setUp({ on: "PostgreSQL", isCluster: true })
+        ledger.answer = () => 404
+        feed.append([transfer(10)], [transfer(100)])
+        yield* waitForLetters(runtime, 2)
+        const other = yield* start
+        const [first] = yield* lettersOf(other.runtime)
+        yield* Effect.retry(Effect.delay(other.letters.discard(first!.id), 50), { times: 200 })
+        yield* stop
+        ledger.answer = () => 200
+        yield* waitForLetters(other.runtime, 0)
+        assert.strictEqual(ledger.balance(), 100)
+      }),
+    { tags: ["PostgreSQL"] },
+  )
+
+  it.live("is not sent after its monitor was deleted, even if that is created again", () =>
+    Effect.gen(function* () {
+      const { feed, ledger, runtime, resources, afterRound } = yield* setUp()
+      ledger.answer = () => 404
+      feed.append([transfer(100)])
+      yield* waitForLetters(runtime, 1)
+      yield* resources.deleteMonitor("all", { discard: true })
+      yield* resources.putMonitor(allTransfers(["ledger"]))
+      yield* afterRound(1)
+      assert.strictEqual(ledger.balance(), 1)
+    }),
+  )
+
   it.live("waits for room in the throttle", () =>
     Effect.gen(function* () {
       const { feed, ledger } = yield* setUp({ sink: { throttle: { maxDeliveries: 2, windowMs: 2_000 } } })
@@ -202,7 +279,7 @@ describe("a payment that is sent again", () => {
     Effect.gen(function* () {
       const { feed, ledger, runtime, resources } = yield* setUp()
       feed.append([transfer(100)])
-      yield* ledger.waitForBalance(100)
+      yield* waitForEnd(runtime, 1)
       if (by === "an operator") yield* resources.pauseSink("ledger")
       else ledger.answer = () => 410
       feed.fork(0, "other", [transfer(1)], [transfer(2)])
@@ -210,6 +287,22 @@ describe("a payment that is sent again", () => {
       ledger.answer = () => 200
       yield* resources.resumeSink("ledger")
       yield* ledger.waitForBalance(3)
+    }),
+  )
+
+  it.live("is retracted if a pause cut its delivery short, and a reorg then dropped it", () =>
+    Effect.gen(function* () {
+      const { feed, ledger, runtime, resources } = yield* setUp()
+      ledger.answer = (request) => (request === "+100" ? { kind: "hang" } : 200)
+      feed.append([transfer(100)])
+      yield* waitUntil("it is on its way", () => ledger.count("+100") === 1)
+      yield* resources.pauseSink("ledger")
+      feed.fork(0, "other", [transfer(1)], [transfer(2)])
+      yield* waitForLetters(runtime, 4)
+      yield* resources.resumeSink("ledger")
+      yield* ledger.waitForBalance(3)
+      yield* waitUntil("it is retracted", () => ledger.count("-100") === 1, 60_000)
+      assert.strictEqual(ledger.count("+100"), 1)
     }),
   )
 
@@ -283,7 +376,7 @@ describe("a payment that is sent again", () => {
   )
 })
 
-describe("a payment's refused retraction", () => {
+describe.concurrent("a payment's refused retraction", () => {
   it.live("holds up no deposit or alarm of a DURABLE sink, even if it later fails with 503", () =>
     Effect.gen(function* () {
       const { feed, ledger } = yield* setUp({ sink: { buffer: "DURABLE" } })
