@@ -13,6 +13,8 @@ const DUE = ["110", "111", "112", "114", "115", "117", "121", "122"]
 /** Those that 0.12.0 had not read yet. */
 const UNREAD = DUE.slice(2)
 
+const SINKS_WITH_DEAD_LETTERS = ["ledger", "flaky", "paused", "throttled"]
+
 for (const { name, engine, open } of ORIGINS)
   describe(`the exchange of 0.12.0, from its ${name}`, { tags: [engine] }, () => {
     const file = recorded("0.12.0", `exchange-${engine === "SQLite" ? "sqlite" : "postgres"}.json`)
@@ -21,12 +23,12 @@ for (const { name, engine, open } of ORIGINS)
 
     beforeAll(async () => {
       const continued = Effect.flatMap(open, ({ database, variables }) =>
-        continueExchange(PROGRAM, database, variables),
+        continueExchange(PROGRAM, database, variables, SINKS_WITH_DEAD_LETTERS),
       )
       today = await continued.pipe(Effect.scoped, Effect.runPromise)
     })
 
-    it("keeps each dead match, and sends none of them", () => {
+    it("keeps each dead match, and sends none of them in a round of automatic replays", () => {
       const dead = before.deadLetters.filter(({ kind }) => kind === "MATCH")
       assert.includeDeepMembers(today.deadLetters, dead)
       for (const sink of ["ledger", "paused", "throttled"]) assert.sameMembers(today.sent[sink]!, UNREAD, sink)

@@ -114,8 +114,27 @@ const finishPayouts = Effect.fnUntraced(function* (exchange: Exchange) {
   return { parked: parked.map(({ event }) => event.payload.id!), called: Object.keys(keys) }
 })
 
-/** Continues from a recorded database, with a bank and receivers that accept everything. The release runs this too. */
-export const continueExchange = Effect.fnUntraced(function* (program: string, database: string, variables: Variables) {
+/** Has the receivers of these sinks answer 404 to the first attempt at the last deposit. */
+const refuseLastDepositOnce = ({ receiver }: Exchange, sinks: ReadonlyArray<string>) => {
+  const refusing = new Set(sinks)
+  receiver.always(({ path, body }) => {
+    const isLastDeposit = itemsIn(JSON.parse(String(body))).includes("122")
+    return respond(isLastDeposit && refusing.delete(path.slice(1)) ? 404 : 200)
+  })
+}
+
+/**
+ * Continues from a recorded database, with a bank and receivers that accept everything. The release runs this too.
+ *
+ * @param withRound sinks that get the last deposit only by an automatic replay, which the release lacks. Their older dead
+ * letters have had their turn by then.
+ */
+export const continueExchange = Effect.fnUntraced(function* (
+  program: string,
+  database: string,
+  variables: Variables,
+  withRound: ReadonlyArray<string> = [],
+) {
   const exchange = yield* startExchange({
     program,
     database,
@@ -128,7 +147,9 @@ export const continueExchange = Effect.fnUntraced(function* (program: string, da
   const beforeResolving = yield* finishPayouts(exchange)
 
   yield* ask(`mutation { resumeSink(id: "paused") { id } }`)
-  yield* until("the retraction is resent", ({ sent }) => sent["flaky"]!.includes("retracted"))
+  const resent = yield* until("the retraction is resent", ({ sent }) => sent["flaky"]!.includes("retracted"))
+  const oldLetters = new Set(resent.deadLetters.map(({ id }) => id))
+  refuseLastDepositOnce(exchange, withRound)
   node.setChain(finalChain(30))
   yield* until("all blocks are read", ({ block }) => block === 24)
 
@@ -142,7 +163,8 @@ export const continueExchange = Effect.fnUntraced(function* (program: string, da
   const { entries, keys, sent, deadLetters } = yield* retryUntil(
     exchange,
     "all is delivered",
-    ({ behind, unfinished }) => behind.length === 0 && unfinished.length === 0,
+    ({ behind, unfinished, deadLetters }) =>
+      behind.length === 0 && unfinished.length === 0 && deadLetters.every(({ id }) => oldLetters.has(id)),
   )
   return { beforeResolving, entries, keys, sent, deadLetters }
 }, Effect.scoped)
