@@ -1,6 +1,6 @@
 /*
  * A ledger that gets signed webhooks and uses `receive`, behind a proxy that fails. If all its matches are payments, its
- * operator replays nothing, except the dead letters that came back with a restore.
+ * operator replays only what is never sent automatically: what came back with a restore, or belongs to a former monitor.
  */
 import { buffer } from "node:stream/consumers"
 import { Effect } from "effect"
@@ -102,13 +102,19 @@ export const startWebhookLedger = Effect.fnUntraced(function* (scene: Scene) {
     log(`the ledger's proxy answers ${outage.status ?? "nothing"} for ${seconds} s`)
   }
 
-  const replayRestored = Effect.fnUntraced(function* (network: string) {
+  /** Returns how many dead letters of a network were still to be sent. */
+  const replayLeftovers = Effect.fnUntraced(function* (network: string) {
     const letters = yield* DeadLetters
-    for (const { node } of (yield* letters.list({ network, first: 1000, after: null })).items) {
-      if (node.createdAt > restoredAt) continue
+    const monitors = yield* Resources.use((resources) => resources.monitors)
+    const isRunning = (monitor: string) => monitors.some(({ id, enabled }) => id === monitor && enabled)
+    const { items } = yield* letters.list({ network, first: 1000, after: null })
+    const unsent = items.filter(({ node }) => node.replayable || node.warning !== undefined)
+    for (const { node } of unsent) {
+      if (node.createdAt > restoredAt && (node.kind === "retracted" || isRunning(node.monitor))) continue
       if (node.replayable) yield* letters.replay(node.id)
-      else if (node.warning !== undefined) yield* letters.offerRetractions(network, SINK)
+      else yield* letters.offerRetractions(network, SINK)
     }
+    return unsent.length
   })
 
   const config = { url, signing_secrets: ["env:SECRET"] }
@@ -142,15 +148,16 @@ export const startWebhookLedger = Effect.fnUntraced(function* (scene: Scene) {
     review: Effect.gen(function* () {
       const [resources, letters] = [yield* Resources, yield* DeadLetters]
       if ((yield* resources.sinks)[0]!.state === "PAUSED") yield* resources.resumeSink(SINK)
+      let unsent = 0
       for (const network of yield* storedNetworks) {
         if (getsOnlyPayments) {
-          yield* replayRestored(network)
+          unsent += yield* replayLeftovers(network)
         } else {
           yield* letters.offerRetractions(network, SINK)
           yield* letters.replayAll({ network }, 1000)
         }
       }
-      return (yield* resources.networks).reduce((all, { inFlightEvents }) => all + inFlightEvents, 0)
+      return (yield* resources.networks).reduce((all, { inFlightEvents }) => all + inFlightEvents, unsent)
     }),
     noteRestore: () => (restoredAt = Date.now()),
     differences: () => [...oracle.differences(credits())],
