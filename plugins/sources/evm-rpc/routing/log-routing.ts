@@ -16,16 +16,18 @@ interface Compiled {
   readonly matcher: LogMatcher
   readonly creations: Creations | null
   readonly lists: LogLists | null
+  readonly hasPayments: boolean
 }
 
 /** The part of a routing that is needed to tell whether an answer may lack logs. */
-export type WantedLogs = Pick<LogRouting, "filters" | "expectedValues" | "misses">
+export type WantedLogs = Pick<LogRouting, "filters" | "expectedValues" | "misses" | "hasPayments">
 
 /** Compiles log interests. `followed` are the factories whose children are known. */
 export const compileLogs = (
   wanted: ReadonlyArray<{ readonly id: string; readonly watched: WatchedEvents }>,
   followed: ReadonlyArray<WatchedFactory>,
   factories: Factories,
+  hasPayments = false,
 ): LogRouting => {
   const shapeOf = makeShapes()
   const listed = wanted.flatMap(({ id, watched: { addresses, factory, events } }) =>
@@ -37,7 +39,14 @@ export const compileLogs = (
   const used = new Map(followed.map((factory) => [factory.key, factory]))
   const creations = used.size === 0 ? null : new Creations([...used.values()], factories)
   const children = [...used.values()].map((factory) => factories.of(factory))
-  const compiled = { listed, children, matcher: new LogMatcher(listed), creations, lists: LogLists.of(wanted, listed) }
+  const compiled = {
+    listed,
+    children,
+    matcher: new LogMatcher(listed),
+    creations,
+    lists: LogLists.of(wanted, listed),
+    hasPayments,
+  }
   return new LogRouting(compiled, askedOf(compiled, all))
 }
 
@@ -72,6 +81,8 @@ const askedOf = (
 
 /** The log interests of one version, with filters for the children that were known when it was built. */
 export class LogRouting {
+  /** Whether a monitor of the network reports payments, so that `trust_logs` does not apply. */
+  readonly hasPayments: boolean
   /** The filters for `eth_getLogs`; empty if no logs are wanted. */
   readonly filters: ReadonlyArray<LogFilter>
   readonly #compiled: Compiled
@@ -81,6 +92,7 @@ export class LogRouting {
   #expectations: LogExpectations | undefined = undefined
 
   constructor(compiled: Compiled, asked: ReadonlyArray<ListedEvent>, filters = filtersOf(asked)) {
+    this.hasPayments = compiled.hasPayments
     this.#compiled = compiled
     this.#asked = asked
     this.filters = filters

@@ -150,7 +150,8 @@ export class Routing {
             .filter(isFollowed)
             .map((factory) => ({ id, watched: { ...watched, factory } }))
     const readyEvents = events.flatMap(ready)
-    this.logs = compileLogs(readyEvents, made.map(({ factory }) => factory).filter(isFollowed), factories)
+    const followedFactories = made.map(({ factory }) => factory).filter(isFollowed)
+    this.logs = compileLogs(readyEvents, followedFactories, factories, this.hasPayments)
     const readyCalls = calls.flatMap(ready).map(({ id, watched }) => ({
       id,
       watched,

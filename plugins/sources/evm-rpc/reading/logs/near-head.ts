@@ -60,6 +60,7 @@ export const wantedBy = (filter: LogFilter): WantedLogs => ({
   filters: [filter],
   expectedValues: 0,
   misses: () => false,
+  hasPayments: false,
 })
 
 /** The filters with which a poll of the head asks this node for the logs of new blocks. Empty if it should not ask. */
