@@ -11,10 +11,14 @@ import { waitUntil } from "../../../support/wait.ts"
 import { quick } from "./driver.ts"
 import { moved, ofChildren } from "./routing/factories/children.ts"
 
-const lenient = {
-  ...Struct.omit(evmRpc, ["paymentScopeOf"]),
-  describe: (selector) => Struct.omit(evmRpc.describe(selector) as never, ["tolerated"]),
-} satisfies Partial<typeof evmRpc> as typeof evmRpc
+/** The plugin without the two checks. */
+const lenient: typeof evmRpc = {
+  ...(Struct.omit(evmRpc, ["paymentScopeOf"]) as typeof evmRpc),
+  describe: (selector) => {
+    const described = evmRpc.describe(selector)
+    return "problems" in described ? described : { ...described, tolerated: [] }
+  },
+}
 
 describe.each([
   {
