@@ -132,6 +132,8 @@ export class SkippedStatus {
   #streak: Streak | null = null
   /** The newest primary that was read for the monitor in this process. */
   #read = -1
+  /** Whether undecodable events were loaded from an earlier run, whose source plugin may have been corrected since. */
+  hasEarlierUndecodable = false
   /** Called when the ranges may have changed. */
   onChange: (() => void) | undefined
   /** What its texts call a primary. */
@@ -293,6 +295,7 @@ export const skippedOfMonitor = ({ id, matchRevision, skipped, findings }: Track
 /** Restores the ranges and errors of decoding that `skippedOfMonitor` has listed for storage. */
 export const loadSkipped = ({ skipped, findings }: TrackedMonitor, stored: ReadonlyArray<SkippedRange>): void => {
   skipped.all = stored.filter(({ subject }) => subject === undefined).map(withCode)
+  skipped.hasEarlierUndecodable = skipped.undecodable.length > 0
   findings.load(stored.filter(({ subject }) => subject !== undefined))
 }
 

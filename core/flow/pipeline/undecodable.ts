@@ -1,6 +1,7 @@
 /*
  * An event is undecodable if its `fields` throws, or returns a value that does not fit the declared kind. The network goes
- * on without it, so each monitor that selected it stores its position among its skipped ranges. A recheck reads it again.
+ * on without it, so each monitor that selected it stores its position among its skipped ranges. A recheck reads it again,
+ * and starts by itself when the plugin has been reloaded or the process restarted.
  */
 import { inWords } from "../../base/text.ts"
 import type { SkippedRange } from "../../storage/stored.ts"

@@ -2,6 +2,7 @@ import { Clock, Effect, Result } from "effect"
 import { backoff } from "../../base/backoff.ts"
 import type { Conflict } from "../../definitions/error.ts"
 import { isCurrent } from "../../flow/pipeline/gaps.ts"
+import type { CompiledMonitor } from "../../flow/pipeline/matcher.ts"
 import { automaticRecheckOf, type TrackedMonitor } from "../../flow/pipeline/skipped.ts"
 import { asUnread, isCatchingUp } from "../../flow/pipeline/watch-start.ts"
 import { backgroundJob } from "../../plugin/background-job.ts"
@@ -25,7 +26,7 @@ const AGAIN_MS = { first: 60_000, longest: 6 * 3_600_000 }
 
 interface Skip {
   readonly network: string
-  readonly monitor: TrackedMonitor
+  readonly monitor: CompiledMonitor
   readonly range: SkippedRange
 }
 
@@ -43,12 +44,15 @@ interface Try {
 
 const isSpare = ({ range }: Skip): boolean => automaticRecheckOf(range) === "spare"
 
+const isAfterReload = ({ range }: Skip): boolean => automaticRecheckOf(range) === "after_reload"
+
 const keyOf = (skip: Skip): string => `${asUnread(skip.range).code} ${isSpare(skip) ? skip.range.to : ""}`
 
 /**
  * Rechecks the skipped ranges whose code asks for it. A thorough recheck is tried at once, and again when the network has
  * passed the range, because that may still have grown. A spare one is repeated ever more rarely, and after an edit of the
- * network, until its budget is spent. What is left stays reported.
+ * network, until its budget is spent. Events that did not decode are tried once after each reload of their source plugin
+ * or restart, both of which compile their monitor anew. What is left stays reported.
  */
 export const recheckGaps = (engine: Engine["Service"], start: Start): Effect.Effect<never> => {
   /** The last tries, by compiled monitor and by the key of the range. */
@@ -57,6 +61,9 @@ export const recheckGaps = (engine: Engine["Service"], start: Start): Effect.Eff
   const isDue = (skip: Skip, { source }: RunningSource, last: number, now: number): boolean => {
     const { monitor, range } = skip
     const tried = tries.get(monitor)?.get(keyOf(skip))
+    // Such events can also be read from a source that has only `scan`.
+    if (isAfterReload(skip)) return tried === undefined && monitor.skipped.hasEarlierUndecodable && monitor.isResumable
+    if (source.recheck === undefined) return false
     if (!isSpare(skip)) return tried?.wasPassed !== last > range.to
     // A gap and the past of a watch are complete. Any other range may grow with the next block.
     const hasEnded = last > range.to || (range.time !== undefined && last === range.to)
@@ -84,7 +91,7 @@ export const recheckGaps = (engine: Engine["Service"], start: Start): Effect.Eff
     }
     for (const [network, skips] of Map.groupBy(all, (skip) => skip.network)) {
       const running = (yield* engine.supervisor(network)).source()
-      if (running?.source.recheck === undefined) continue
+      if (running === null) continue
       const last = lastRead(running)
       const now = yield* Clock.currentTimeMillis
       const due = skips.filter((skip) => isDue(skip, running, last, now))

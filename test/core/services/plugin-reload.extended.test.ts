@@ -50,6 +50,13 @@ export default SourcePlugin.make({ name: "in", config: Schema.Struct({ probe: Sc
     }
   }) }) })`
 
+/** A source whose event at position n holds half of n. */
+const eventsSource = (schema: string) => `import { Schema } from "effect"
+import { EventsPlugin } from "blockwatcher/plugin/events"
+const pages = [1, 2, 3, 4].map((n) => ({ position: n, time: n * 1000, events: [{ half: n / 2 }] }))
+export default EventsPlugin.make({ name: "in", config: Schema.Struct({}), event: Schema.Struct({ half: ${schema} }),
+  make: async () => ({ after: async (last) => pages.filter(({ position }) => position > last) }) })`
+
 const FILES = { "out.ts": sink("v1"), "in/field.ts": `export default "a"`, "in/index.ts": SOURCE }
 
 const setUp = Effect.fnUntraced(function* (networks: ReadonlyArray<string> = ["n"]) {
@@ -89,6 +96,22 @@ describe.concurrent("plugins of a running server", () => {
       yield* writeFiles(empty, { "late.ts": "" })
       yield* waitFor("it is reported", errorOf(runtime, "late"), (error) => error !== undefined)
       assert.deepStrictEqual(yield* resourcesOf(fixed).plugins, [])
+    }),
+  )
+
+  it.live("deliver the events that a source skipped while its Schema was wrong", () =>
+    Effect.gen(function* () {
+      const { options, probe, folder } = yield* setUp()
+      const save = (schema: string) => writeFiles(folder, { "in/index.ts": eventsSource(schema) })
+      yield* save("Schema.Int")
+      const networks = [{ id: "n", module: "in", config: { start: "earliest" } }]
+      const runtime = yield* startRuntime({ ...options, resources: { ...options.resources, networks } })
+      yield* waitForCheckpoint(runtime, "n", 4)
+      yield* save("Schema.Finite")
+      yield* waitFor("all arrive", Effect.succeed(probe.delivered), ({ length }) => length >= 4)
+      const halves = probe.delivered.map((line) => Number(/half,([\d.]+)/.exec(line)![1]))
+      assert.deepStrictEqual(halves, [1, 2, 0.5, 1.5])
+      yield* waitFor("the fault ends", resourcesOf(runtime).monitors, ([monitor]) => monitor!.error === null)
     }),
   )
 

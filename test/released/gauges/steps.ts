@@ -102,7 +102,11 @@ const start = Effect.fnUntraced(function* ({ program, database, schema, streams,
     return outcome
   })
 
-  return { ask, faults, finish }
+  const namesRecheck = Effect.map(faults, ([fault]) =>
+    assert.match(fault?.remedy ?? "no fault", /blockwatcher recheck --network gauges --from 2 --to 2\b/),
+  )
+
+  return { ask, faults, namesRecheck, finish }
 })
 
 /** Fills a new database. The reading of 2.5 cm is skipped, and seven other events are delivered. */
@@ -114,15 +118,20 @@ export const skipEvent = Effect.fnUntraced(function* (program: string, database:
 /** Restarts with the same Schema. It delivers four new events, and retracts the corrected forecast. */
 export const readOn = Effect.fnUntraced(function* (program: string, database: string) {
   const run = yield* start({ program, database, schema: "integers", streams: LATER_STREAMS, date: "2026-01-02" })
+  yield* run.namesRecheck
   return yield* run.finish(5)
 }, Effect.scoped)
 
-/** Restarts with a Schema that fits the skipped event, and runs the recheck that its fault names. */
-export const recheckSkipped = Effect.fnUntraced(function* (program: string, database: string) {
+/**
+ * Restarts with a Schema that fits the skipped event, and waits until that is rechecked.
+ * @param isByHand whether to run the recheck that the fault names, because the release starts none by itself
+ */
+export const recheckSkipped = Effect.fnUntraced(function* (program: string, database: string, isByHand: boolean) {
   const run = yield* start({ program, database, schema: "fractions", streams: LATER_STREAMS, date: "2026-01-03" })
-  const [fault] = yield* run.faults
-  assert.match(fault?.remedy ?? "no fault", /blockwatcher recheck --network gauges --from 2 --to 2\b/)
-  yield* run.ask(`mutation { recheckNetwork(id: "gauges", from: 2, to: 2) { __typename } }`)
+  if (isByHand) {
+    yield* run.namesRecheck
+    yield* run.ask(`mutation { recheckNetwork(id: "gauges", from: 2, to: 2) { __typename } }`)
+  }
   yield* waitFor("the fault has ended", run.faults, (all) => all.length === 0)
   return yield* run.finish(1)
 }, Effect.scoped)

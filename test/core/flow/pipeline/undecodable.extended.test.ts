@@ -5,11 +5,13 @@ import { endOf, type InterestSet, isAfter, SourcePlugin, startOf } from "../../.
 import type { Owner } from "../../../../core/storage/storage.ts"
 import { BlocksPlugin } from "../../../../plugins/shared/blocks/api.ts"
 import { ledgerNode } from "../../../plugins/shared/json-rpc/ledger-node.ts"
+import { viewOfReread } from "../../../../core/services/resources/reread-view.ts"
+import type { Recheck } from "../../../../core/storage/storage.ts"
 import { commandsIn, faultsIn } from "../../../support/advice.ts"
 import { receiver, waitForWords } from "../../../support/host-sinks.ts"
 import { waitForEnd } from "../../../support/network.ts"
 import { databaseFile, startProcess } from "../../../support/runtime.ts"
-import { waitFor } from "../../../support/wait.ts"
+import { waitFor, waitUntil } from "../../../support/wait.ts"
 
 interface Version {
   /** The kind of the field `args.value`. With `number`, a fraction does not fit. */
@@ -88,7 +90,11 @@ const setUp = Effect.fnUntraced(function* (
     return started
   })
   const start = Effect.fnUntraced(function* (version: Version) {
-    const started = yield* launch(version)
+    let ended: Recheck | undefined
+    const started = yield* launch(version, ({ advanceRecheck }) => ({
+      advanceRecheck: (owner, job) =>
+        Effect.tap(advanceRecheck(owner, job), () => Effect.sync(() => job.state === "done" && (ended ??= job))),
+    }))
     yield* waitForEnd(started.runtime, positions.length)
     const faults = Effect.map(faultsIn(started.runtime), (all) => all.filter(({ kind }) => kind === "monitor"))
     /** Does what the command of the first fault does. */
@@ -97,7 +103,12 @@ const setUp = Effect.fnUntraced(function* (
       const [, from, to] = /^blockwatcher recheck --network test --from (\d+) --to (\d+)$/.exec(command!)!
       return yield* started.resources.recheckNetwork("test", { from: Number(from), to: Number(to) })
     })
-    return { ...started, faults, repair }
+    /** Waits for the recheck that starts by itself, and returns what it has found. */
+    const rechecked = waitUntil("a recheck has ended", () => ended !== undefined).pipe(
+      Effect.map(() => viewOfReread(ended!)),
+      Effect.map(({ matches, skipped }) => ({ found: matches, unchecked: skipped })),
+    )
+    return { ...started, faults, repair, rechecked }
   })
   return { ledger, launch, start }
 })
@@ -108,18 +119,17 @@ describe("an event that does not decode", () => {
     ["shares its cursor", { sharesCursors: true }],
     ["makes `fields` throw", { kind: "double", throwsOn: [2.5] }],
   ] as const)
-    it.live(`is named after a restart if it ${what}, and its command then delivers it alone`, () =>
+    it.live(`is named if it ${what}, and a start with the mended plugin delivers it alone`, () =>
       Effect.gen(function* () {
         const low = { ...ALL, id: "low", selector: { below: 2 } }
         const { ledger, start } = yield* setUp([[7], [8], [2.5, 1, 3], [9]], [ALL, low])
-        yield* start(version)
-        const mended = yield* start({ ...version, kind: "double", throwsOn: [] })
-        const [fault, ...others] = yield* mended.faults
+        const [fault, ...others] = yield* (yield* start(version)).faults
         assert.deepInclude(fault, { resource: "all", code: "events_undecodable", severity: "critical" })
         assert.match(fault!.text, /position 3 .*2\.5/)
         assert.isEmpty(others)
 
-        assert.deepInclude(yield* mended.repair, { found: 1, unchecked: [] })
+        const mended = yield* start({ ...version, kind: "double", throwsOn: [] })
+        assert.deepInclude(yield* mended.rechecked, { found: 1, unchecked: [] })
         yield* waitFor("it arrives", Effect.sync(ledger.words), (words) => words.includes("+2.5"))
         assert.sameMembers(ledger.words(), ["+7", "+8", "+1", "+1", "+3", "+9", "+2.5"])
         assert.deepInclude(yield* mended.resources.recheckNetwork("test", { from: 1 }), { found: 0 })
@@ -153,9 +163,9 @@ describe("an event that does not decode", () => {
       assert.deepStrictEqual(yield* broken.faults, before)
 
       const partly = yield* start({ throwsOn: [4] })
-      assert.deepInclude((yield* partly.repair).unchecked[0], { monitor: "all", from: 4, to: 4 })
+      assert.deepInclude((yield* partly.rechecked).unchecked[0], { monitor: "all", from: 4, to: 4 })
       yield* waitForWords(ledger, ["+1", "+3", "+5", "+2", "+6"])
-      assert.match((yield* (yield* start({})).faults)[0]!.text, /position 4 .*no unit is known for 4/)
+      assert.match((yield* (yield* start({ throwsOn: [4] })).faults)[0]!.text, /position 4 .*no unit is known for 4/)
     }),
   )
 
@@ -165,10 +175,9 @@ describe("an event that does not decode", () => {
         Array.from({ length: 2_000 }, (_, i) => [i % 2 === 0 ? i : i + 0.5]),
         [{ ...ALL, sinks: [] }],
       )
-      yield* start({})
+      assert.isBelow((yield* (yield* start({})).faults)[0]!.text.length, 400)
       const mended = yield* start({ kind: "double" })
-      assert.isBelow((yield* mended.faults)[0]!.text.length, 400)
-      assert.deepInclude(yield* mended.repair, { found: 1_000, unchecked: [] })
+      assert.deepInclude(yield* mended.rechecked, { found: 1_000, unchecked: [] })
       assert.isEmpty(yield* mended.faults)
     }),
   )
@@ -187,7 +196,7 @@ describe("an event that does not decode", () => {
         yield* waitForEnd(runtime, 1)
         assert.deepStrictEqual(writes.slice(0, 3), ["putSkipped", "mint", "mint"])
         const mended = yield* start({ kind: "double" })
-        assert.deepInclude(yield* mended.repair, { found: 1, unchecked: [] })
+        assert.deepInclude(yield* mended.rechecked, { found: 1, unchecked: [] })
       }),
     )
 
@@ -196,13 +205,13 @@ describe("an event that does not decode", () => {
       const alarm = { ...ALL, gate: { type: "edge" } }
       const last = yield* setUp([[2.5]], [alarm])
       yield* last.start({})
-      yield* (yield* last.start({ kind: "double" })).repair
+      yield* last.start({ kind: "double" })
       yield* waitForWords(last.ledger, ["+2.5"])
 
       const passed = yield* setUp([[2.5], [0]], [{ ...alarm, predicate: "args.value > 1.0" }])
       yield* passed.start({ kind: "double", throwsOn: [2.5] })
       const mended = yield* passed.start({ kind: "double" })
-      yield* mended.repair
+      yield* mended.rechecked
       assert.deepInclude((yield* mended.faults)[0], { code: "breach_missed" })
     }),
   )
@@ -219,7 +228,7 @@ describe("an event that does not decode", () => {
       yield* Effect.repeat(storage.prune(owners[0]!, EVERYTHING), { while: (more) => more })
       const mended = yield* start({ kind: "double" })
       assert.isEmpty(yield* mended.storage.payloads("test", 1, 6))
-      assert.deepInclude(yield* mended.repair, { found: 1, unchecked: [] })
+      assert.deepInclude(yield* mended.rechecked, { found: 1, unchecked: [] })
       yield* waitForWords(ledger, ["+1", "+2", "+2.5"])
     }),
   )
@@ -234,8 +243,8 @@ describe("an event that does not decode", () => {
       }))
       yield* waitForEnd(runtime, positions.length)
       yield* Effect.repeat(storage.prune(owners[0]!, EVERYTHING), { while: (more) => more })
-      const { resources, repair, faults } = yield* start({ kind: "double" })
-      assert.strictEqual((yield* repair).found, 0)
+      const { resources, rechecked, faults } = yield* start({ kind: "double" })
+      assert.strictEqual((yield* rechecked).found, 0)
       yield* resources.backfillMonitor("all", { from: 2, to: 2, sinks: ["ledger"] })
       yield* waitForWords(ledger, ["+1", "+3", "+2.5"])
       yield* waitFor("the fault ends", faults, (all) => all.length === 0)
@@ -248,8 +257,8 @@ describe("an event that does not decode", () => {
       const gated = { ...ALL, gate: { type: "max_once", windowMs: 1 } }
       const { ledger, start } = yield* setUp(positions, [gated])
       yield* start({})
-      const { resources, faults, repair } = yield* start({ kind: "double" })
-      assert.strictEqual((yield* repair).found, 0)
+      const { resources, faults, rechecked } = yield* start({ kind: "double" })
+      assert.strictEqual((yield* rechecked).found, 0)
       assert.include((yield* faults)[0]!.remedy, "before the backfill if it has a gate, disable and enable")
       yield* resources.putMonitor({ ...gated, enabled: false })
       yield* resources.putMonitor(gated)
@@ -294,12 +303,12 @@ describe("an event that does not decode", () => {
         return startProcess(path, { plugins: [coins], resources: { networks, monitors: [ALL], sinks: [ledger.sink] } })
       }
       const broken = yield* start("number")
-      yield* Effect.andThen(waitForEnd(broken.runtime, 3), broken.close)
+      yield* waitForEnd(broken.runtime, 3)
+      assert.include((yield* broken.resources.monitors)[0]!.error, "an event at block 2 did not decode")
+      yield* broken.close
       const { resources } = yield* start("double")
-      assert.include((yield* resources.monitors)[0]!.error, "an event at block 2 did not decode")
-      yield* resources.recheckNetwork("test", { from: 2, to: 2 })
       yield* waitForWords(ledger, ["+1", "+2", "+3", "+2.5"])
-      assert.isNull((yield* resources.monitors)[0]!.error)
+      yield* waitFor("the fault ends", resources.monitors, ([monitor]) => monitor!.error === null)
     }),
   )
 

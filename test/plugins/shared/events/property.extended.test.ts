@@ -55,19 +55,18 @@ it.live.each(RUNS)("the receiver comes to hold the stream, with corrections: %s,
     yield* waitForCheckpoint(running.runtime, "test", stream.latest)
     yield* ledger.holds(fit!.map(({ cm }) => cm))
 
-    const mended = yield* start(stream.plugin({ corrections, make, event: MendedReading }))
-    const faults = yield* mended.faults
+    const faults = yield* running.faults
     assert.lengthOf(faults, unfit!.length === 0 ? 0 : 1)
     for (const { position } of unfit!)
       assert.isTrue(names(faults[0]!.text, position), `${position}: ${faults[0]!.text}`)
     const before = ledger.told.length
-    yield* mended.repair
+    const mended = yield* start(stream.plugin({ corrections, make, event: MendedReading }))
     yield* ledger.holds(stream.readings.map(({ cm }) => cm))
     assert.sameMembers(
       ledger.told.slice(before),
       unfit!.map(({ cm }) => `+${cm}`),
     )
-    assert.isEmpty(yield* mended.faults)
+    yield* mended.untilRepaired
   }),
 )
 

@@ -215,19 +215,17 @@ describe("an event that does not fit the Schema", () => {
       const stream = new MemoryStream(pageAt(1, 1), pageAt(2 ** 40, 2, 2.5, 3), pageAt(2 ** 41, 4))
       const of = (station: string) => ({ ...ALL, id: station, selector: { station } })
       const { ledger, start } = yield* setUp({ monitors: [of("koeln"), of("mainz")] })
-      yield* waitForCheckpoint((yield* start(stream.plugin())).runtime, "test", 2 ** 41)
-
       const broken = yield* start(stream.plugin())
+      yield* waitForCheckpoint(broken.runtime, "test", 2 ** 41)
       yield* broken.repair
       const [fault, ...others] = yield* broken.faults
       assert.deepStrictEqual([fault?.resource, others], ["koeln", []])
       assert.match(fault!.text, /position 1099511627776 .*event\.cm: Expected an integer/)
 
       const mended = yield* start(stream.plugin({ event: MendedReading }))
-      yield* mended.repair
+      yield* mended.untilRepaired
       yield* ledger.holds([1, 2, 2.5, 3, 4])
       assert.lengthOf(ledger.told, 5)
-      assert.isEmpty(yield* mended.faults)
     }),
   )
 
@@ -265,7 +263,7 @@ describe("an event that does not fit the Schema", () => {
       const { ledger, start } = yield* setUp()
       yield* waitForCheckpoint((yield* start(stream.plugin())).runtime, "test", 1)
       stream.pages.shift()
-      yield* (yield* start(stream.plugin({ event: MendedReading }))).repair
+      yield* (yield* start(stream.plugin({ event: MendedReading }))).untilRepaired
       yield* ledger.holds([2, 3.5, 4])
       assert.lengthOf(ledger.told, 3)
     }),
