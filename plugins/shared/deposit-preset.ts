@@ -8,9 +8,13 @@ import { draftsFrom, type Values } from "./preset-values.ts"
 const PAYMENTS: PresetParameter = {
   name: "payments",
   description:
-    "set it to true for a new ledger; each deposit to an address in list then has a payment id that survives reorgs",
+    "required with list; set it to true for a ledger, so that each deposit is found and has a payment id that survives reorgs",
   type: "text",
 }
+
+/** Neither value is a safe default: true would give an existing ledger a second monitor, and false misses deposits. */
+const PAYMENTS_MISSING =
+  "is required with list. Set it to true to credit deposits. Set it to false only for alerts, or to keep monitors that were written without it, because those can miss deposits and have no payment id"
 
 /** The parameters that need `payments` on every chain. */
 const NARROWING: ReadonlyArray<PresetParameter> = [
@@ -120,6 +124,10 @@ export const withPayments = <Facts>(plain: Preset<Facts>, chain: PresetChain<Fac
       if (flagOf(values, "payments", false)) return paymentDrafts(chain, subject, values, inspected)
       for (const { name } of [...OF_ACCOUNTS, ...NARROWING])
         if (name in written) values.refuse(name, "needs payments=true")
+      if ("list" in written && !("payments" in written)) {
+        values.problems.push({ path: "payments", message: PAYMENTS_MISSING })
+        return []
+      }
       const drafts = plain.generate(subject, written, inspected)
       if (!("problems" in drafts)) return drafts
       values.problems.push(...drafts.problems)

@@ -86,15 +86,16 @@ export const generateAll = Effect.fnUntraced(function* (release: Release) {
       ? resources.inspectAddress(network, pool, { abis: { [pool.toLowerCase()]: ABI } })
       : resources.inspectAddress(network, address)
   const token = contracts[0]!
+  const plain = isSince(release, "0.10.0") && { payments: "false" }
   const cases: Array<readonly [network: string, address: string, preset: string, values: object]> = [
     ["evm", ACCOUNT, "balance-below", { amount: "5", token }],
     ["evm", ACCOUNT, "deposits", { amount: "5", token }],
     ["evm", ACCOUNT, "deposits", { depth: "any" }],
-    ["evm", token, "deposits", { list: "evm" }],
+    ["evm", token, "deposits", { list: "evm", ...plain }],
     ["evm", ACCOUNT, "failed-calls", { count: "3" }],
-    ["bitcoin", BITCOIN_ADDRESS, "deposits", { list: "bitcoin" }],
+    ["bitcoin", BITCOIN_ADDRESS, "deposits", { list: "bitcoin", ...plain }],
     ["solana", SOLANA_ADDRESS, "deposits", { amount: "5", token: mint }],
-    ["solana", mint, "deposits", { list: "solana" }],
+    ["solana", mint, "deposits", { list: "solana", ...plain }],
   ]
   if (isSince(release, "0.6.0"))
     cases.push(["evm", pool, "setting-changed", {}], ["evm", pool, "setting-changed", { page: "FeeSet,oracle" }])

@@ -54,6 +54,7 @@ it.live("the preset deposits writes with payments the monitors that a program de
     }
     for (const [values, message] of [
       [{ list: "" }, "list: is missing"],
+      [{ payments: "" }, "payments: is required with list"],
       [{ payments: "yes" }, "is neither true nor false"],
       [{ payments: "", own: "hot" }, "needs payments=true"],
       [{ payments: "", predicate }, "needs payments=true"],
@@ -65,5 +66,12 @@ it.live("the preset deposits writes with payments the monitors that a program de
       [{ assets: ACCOUNT }, "was not recognised as a token"],
     ] as const)
       assert.include((yield* Effect.flip(generate("evm", ACCOUNT, values))).message, message)
+    for (const [network, address] of Object.entries({ evm: token, bitcoin: BITCOIN_ADDRESS, solana: mint })) {
+      const refusal = yield* Effect.flip(generate(network, address, { payments: "" }))
+      assert.include(refusal.message, "payments: is required with list")
+      const [plain, ...others] = yield* generate(network, address, { payments: "false" })
+      assert.notInclude(JSON.stringify(plain!.definition.selector), "payment")
+      assert.isEmpty(others)
+    }
   }),
 )

@@ -122,6 +122,8 @@ export const meaningOf = (values: PresetValues): string =>
     ),
   )
 
+const isOfPayments = ({ values }: Pick<PresetOrigin, "values">): boolean => values["payments"] === "true"
+
 export const place = (
   monitor: GeneratedMonitor,
   from: Omit<PresetOrigin, "revision">,
@@ -142,7 +144,7 @@ export const place = (
       ? before.preset === from.preset
       : change !== null && namedBy(definition.id, definition).includes(from.address.toLowerCase())
   // The monitors of a list's payments belong to no address, and the user must learn that other values did not reach them.
-  if (!mayRewrite) return "payments" in from.values && change !== null ? as("differs", change) : as("exists")
+  if (!mayRewrite) return isOfPayments(from) && change !== null ? as("differs", change) : as("exists")
   if (before.isEdited)
     return change === null || before.revision === origin.revision ? as("exists") : as("differs", change)
   // An inspection that found less than the last one must not make a monitor blind.

@@ -48,7 +48,7 @@ describe("init and add", () => {
         assert.strictEqual(result.code, code, result.text)
         return result.text
       })
-      yield* add(0, usd)
+      yield* add(0, usd, "payments=false")
       assert.include(yield* add(1, usd, "payments=true"), "a second time")
       rmSync(seed("monitors"), { recursive: true })
       assert.include(yield* add(1, usd, "payments=true", "own=hot"), '"hot"')

@@ -226,7 +226,10 @@ describe("solana-rpc", () => {
       assert.deepStrictEqual(yield* found("deposits", bob), [2e9, 1.5e6])
       assert.deepStrictEqual(yield* found("deposits", account), [1.5e6])
       assert.deepStrictEqual(yield* found("deposits", bob, { token: mint, amount: "1.5" }), [1.5e6])
-      assert.deepStrictEqual(yield* found("deposits", mint, { list: "wallets", amount: "1.6" }), [1e7])
+      assert.deepStrictEqual(
+        yield* found("deposits", mint, { list: "wallets", payments: "false", amount: "1.6" }),
+        [1e7],
+      )
       assert.deepStrictEqual(yield* found("large-transfer", mint, { amount: "1" }), [1e7, 1.5e6])
       assert.deepStrictEqual(yield* found("large-transfer", alice, { amount: "2" }), [5e9, 2e9])
       assert.include((yield* Effect.flip(found("deposits", bob, { token: alice }))).message, "as the mint of a token")
