@@ -26,7 +26,8 @@ it("reads a table as a seed file is read, and says what it skips", () => {
     assert.isEmpty(pastedValues(text))
     assert.include(readPasted(text).errors[0], "several columns")
   }
-  assert.include(readPasted("#1,0xa1\n#2,0xb2").notes[0], "numbered rows")
+  for (const text of ["#1,0xa1\n#2,0xb2", "#1,0xa1\n0xb2"])
+    assert.include(readPasted(text).errors[0], "would drop 0xa1")
 })
 
 it("reads a file as spreadsheets save it, and refuses what they have damaged", async () => {

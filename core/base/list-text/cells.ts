@@ -32,6 +32,19 @@ export const ERROR_CELL = new RegExp(`^=?"?(${ERRORS.map(({ source }) => source)
  */
 export const COMMENT = /^(?!#{3,}$)(?:#|\/\/)/
 
+/** A row that begins with a number such as `#1`, `# 1.` or `#INV-7`. The groups are the number and the other cells. */
+const NUMBERED_ROW = /^#(\s*\d+|[a-z]*[-_]?\d[\w-]*)\.?[ ,;\t|](.*)/i
+
+/** The address or hex value in a row that looks like a comment only because it is numbered, as `#1,0x…` is. */
+export const valueOfNumberedRow = (row: string): string | undefined => {
+  const [, number = "", rest = ""] = NUMBERED_ROW.exec(row) ?? []
+  if (isHexOrAddress(number)) return undefined
+  return rest
+    .split(/[,;\t|]/)
+    .map((cell) => cell.replaceAll(/\s#.*|["']/g, "").trim())
+    .find(isHexOrAddress)
+}
+
 export const COLUMN_NAME = /^(?:[\p{L} ]+[ _])?(?:address(?:es)?|(?:account|id|key|name|symbol|value|wallet)s?)$/iu
 
 /** Whether a value is a heading: words that are neither an address nor a mistyped one. */

@@ -95,7 +95,6 @@ export const readListText = (text: string) => {
     const json = isJson(text) ? yield* readJson(text) : null
     reading = json instanceof Reading ? json : yield* readLines(text)
     if (typeof json === "string") reading.otherJson = json
-    reading.reportNumberedRows()
   }
   return { steps: steps(), result: () => reading }
 }

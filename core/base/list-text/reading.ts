@@ -1,4 +1,4 @@
-import { COMMENT } from "./cells.ts"
+import { COMMENT, valueOfNumberedRow } from "./cells.ts"
 
 /** How many messages are kept, which is as many as a refusal shows. */
 const MAX_KEPT = 20
@@ -32,7 +32,6 @@ export class Reading {
   /** Why the text should be refused, if it is JSON other than an array of values. All else is then about its lines. */
   otherJson: string | null = null
   comments = 0
-  readonly #numbered: Array<number> = []
 
   addValue(line: number, value: string): void {
     this.values.push(value)
@@ -43,20 +42,15 @@ export class Reading {
     this.gaps.add(line, `${what}; export the file again, or delete the row`)
   }
 
-  /** Counts a row if it is a comment. */
+  /** Counts a row if it is a comment. Adds an error if it may be a numbered row with a value instead. */
   noteComment(line: number, row: string): void {
     if (COMMENT.test(row)) this.comments++
-    if (/^#\s*\d+\.? *[,;\t|]/.test(row)) this.#numbered.push(line)
-  }
-
-  /** Adds a warning or an error if skipped comments look like numbered rows, such as `#1, 0x…`. */
-  reportNumberedRows(): void {
-    const [line] = this.#numbered
-    if (line === undefined || (this.values.length > 0 && this.#numbered.length < this.comments)) return
-    const message =
-      "lines that start with # are skipped as comments, but these look like numbered rows; remove the # to read them"
-    if (this.errors.first.length > 0) this.errors.add(line, message)
-    else this.warnings.push(`${message} (line ${line})`)
+    const value = valueOfNumberedRow(row)
+    if (value === undefined) return
+    this.errors.add(
+      line,
+      `has a numbered row, and taking it for a comment would drop ${value}; remove the # to read it, or start it with // to skip it`,
+    )
   }
 }
 

@@ -124,6 +124,25 @@ export const meaningOf = (values: PresetValues): string =>
 
 const isOfPayments = ({ values }: Pick<PresetOrigin, "values">): boolean => values["payments"] === "true"
 
+const listsIn = ({ predicate }: Definition): ReadonlySet<string> =>
+  new Set(Array.from(`${predicate}`.matchAll(/\blist\(\s*["']([^"']+)/g), ([, id]) => id!))
+
+/**
+ * Names the tokens and lists that the existing monitors of payments have, and that their generated versions lack. It
+ * names none if no such monitor would be written.
+ */
+export const droppedBy = (monitors: ReadonlyArray<PlacedMonitor>, existing: Existing): ReadonlyArray<string> => {
+  const ofPayments = monitors.filter(({ origin }) => isOfPayments(origin))
+  if (!ofPayments.some(({ state }) => state === "new" || state === "improved")) return []
+  const pairs = ofPayments.flatMap(({ definition: fresh }) => {
+    const old = existing.get(fresh.id)?.definition
+    return old === undefined ? [] : [{ old, fresh }]
+  })
+  const tokens = new Set(pairs.flatMap(({ old, fresh }) => onlyIn(old, fresh.selector)))
+  const lists = new Set(pairs.flatMap(({ old, fresh }) => [...listsIn(old).difference(listsIn(fresh))]))
+  return [...Array.from(tokens, (token) => `the token ${token}`), ...Array.from(lists, (id) => `the list ${id}`)]
+}
+
 export const place = (
   monitor: GeneratedMonitor,
   from: Omit<PresetOrigin, "revision">,

@@ -1,6 +1,6 @@
 import { Console, Effect, Option, References } from "effect"
-import { shellWord } from "../../../../core/base/text.ts"
-import { matchesAlike } from "../../../../core/services/presets/offers/existing.ts"
+import { inWords, shellWord } from "../../../../core/base/text.ts"
+import { droppedBy, matchesAlike } from "../../../../core/services/presets/offers/existing.ts"
 import { isDue } from "../../../../core/services/presets/offers/offers.ts"
 import { failed } from "../../client/command-failed.ts"
 import { chosenSeeds, idOf, type ReadSeeds, resourcesWith } from "../../runtime/offline.ts"
@@ -45,6 +45,15 @@ const refuseIneffective = Effect.fnUntraced(function* (seeds: ReadSeeds, { offer
   }
 })
 
+/** Fails if a ledger would no longer credit a token, or would credit the transfers from a list of own wallets. */
+const refuseDropping = Effect.fnUntraced(function* ({ existing }: Choice, { monitors }: Chosen) {
+  const dropped = droppedBy(monitors, existing)
+  if (dropped.length === 0) return
+  return yield* failed(
+    `this would drop ${inWords(dropped)} from the monitors of deposits, so nothing was written. To keep them, give every token in assets and every list in own. To drop them, edit the monitors' files`,
+  )
+})
+
 const nextSteps = Effect.fnUntraced(function* (seeds: ReadSeeds, monitor: string) {
   const backtest = `npx blockwatcher backtest ${monitor} --last 1d --seeds ${shellWord(seeds.directory)}`
   const serve = serveCommand(seeds.directory, yield* configuredSeeds)
@@ -80,6 +89,7 @@ export const runAdd = Effect.fnUntraced(
       ? yield* chooseNamed(choice, options.preset.value, values)
       : yield* chooseSuggested(choice, options.yes, values)
     if (options.set.length > 0) yield* refuseIneffective(seeds, chosen)
+    yield* refuseDropping(choice, chosen)
     const command = [
       `npx blockwatcher add ${shellWord(inspection.address)}`,
       ...(Option.isSome(options.network) ? [`--network ${network}`] : []),

@@ -43,7 +43,7 @@ describe("a list's file with several columns", () => {
     [`${A},"a\n${B},b"\n${C},c`, /quote.*line 1/],
     ["1,Alice\n2,Bob", /several columns/],
     ["address,label\n", /several columns/],
-    [`no,address\n#1,${A}`, /numbered rows/],
+    [`no,address\n#1,${A}`, /numbered row/],
   ])("is refused: %j", (text, why) => assert.match(problemsText(parse(text).errors), why))
 
   it.each(["", "#N/A", "NULL"])("removes no value while a row has %j for its address", (cell) => {
@@ -61,12 +61,20 @@ describe("a list's file with several columns", () => {
     assert.deepStrictEqual(parse(`${A}|1\n"${B},2"`).values, [`${A}|1`, `${B},2`])
   })
 
-  it("warns of numbered rows, which stay comments", () => {
-    const { values, errors, warnings } = parse(`#,address\n#1,${A}\n#2,${B}`)
-    assert.isEmpty([...values, ...errors])
-    assert.match(warnings.join(), /numbered rows.*line 2/)
-    assert.isEmpty(parse(`# Customers\n#1, the first\n${A}`).warnings)
-  })
+  it.each([
+    `#,address\n#1,${A}\n#2,${B}`,
+    `# Customers\n#1,${A}\n${B}`,
+    `# Customers\n# 1; Alice; "${A}"\n2;Bob;${B}`,
+    `no\taddress\n#INV-7\t${A}\n8\t${B}`,
+    `${B}\n#1 ${A}`,
+  ])("refuses a numbered row that would be skipped as a comment: %j", (text) =>
+    assert.match(problemsText(parse(text).errors), new RegExp(`would drop ${A}.*line 2`)),
+  )
+
+  it.each(["#1, the first", `#${B}`, `#${B},${C}`, `# 2026: removed ${B}`, `// 1,${B}`])(
+    "skips the comment %j",
+    (row) => assert.deepInclude(parse(`${row}\n${A}`), { values: [A], errors: [], warnings: [] }),
+  )
 })
 
 describe("a list's file with JSON", () => {

@@ -59,8 +59,20 @@ describe("init and add", () => {
       const { selector, predicate } = parse(readFileSync(seed("monitors/sol-customers-tokens.yaml"), "utf8"))
       assert.includeMembers(selector.mint, [usd, eur])
       assert.include(predicate, "list('hot')")
+
+      writeFileSync(seed("lists/cold.txt"), `${alice}\n`)
+      const files = () => ["coin", "tokens"].map((part) => readFileSync(seed(`monitors/sol-customers-${part}.yaml`)))
+      const before = files()
+      const refusal = yield* add(1, usd, "payments=true", "assets=", "own=cold")
+      assert.include(refusal, `would drop the token ${eur} and the list hot`)
+      assert.deepStrictEqual(files(), before)
+      yield* add(0, usd, "payments=true", "own=hot,cold")
+
+      // A new monitor must not lack the own wallets of its sibling either.
       rmSync(seed("monitors/sol-customers-tokens.yaml"))
-      assert.include(yield* add(0, eur, "payments=true"), `sol-customers-coin.yaml was written for ${usd}`)
+      assert.include(yield* add(1, eur, "payments=true", "own=hot"), "would drop the list cold")
+      const kept = yield* add(0, eur, "payments=true", "own=hot,cold", "predicate=payment.amount>5")
+      assert.include(kept, `sol-customers-coin.yaml was written for ${usd}`)
     }),
   )
 })

@@ -1,5 +1,5 @@
 import { decodeTable } from "../../../../../core/base/decode-text.ts"
-import { isHexOrAddress } from "../../../../../core/base/list-text/cells.ts"
+import { isHexOrAddress, valueOfNumberedRow } from "../../../../../core/base/list-text/cells.ts"
 import { isJson } from "../../../../../core/base/list-text/json.ts"
 import { readListText } from "../../../../../core/base/list-text/read.ts"
 import type { Findings } from "../../../../../core/base/list-text/reading.ts"
@@ -28,10 +28,9 @@ const valuesOfRow = (row: string): ReadonlyArray<string> => row.split(/[,\t]/).f
 
 /** The values of a text that only enumerates them, also with commas in between. Null for a table, or for mixed text. */
 const enumerated = (text: string): ReadonlyArray<string> | null => {
-  const rows = text
-    .split(/[\r\n]+/)
-    .map((row) => row.trim())
-    .filter((row) => row !== "" && !row.startsWith("#"))
+  const lines = text.split(/[\r\n]+/).map((line) => line.trim())
+  if (lines.some((line) => valueOfNumberedRow(line) !== undefined)) return null
+  const rows = lines.filter((line) => line !== "" && !line.startsWith("#"))
   const isTable =
     rows.length > 1 && rows.every((row) => /[,;\t]/.test(row) && !row.endsWith(",") && valuesOfRow(row).length > 1)
   if (rows.length === 0 || isTable) return null
