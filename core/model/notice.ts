@@ -20,5 +20,7 @@ export const OwedNotice = Schema.Struct({
   /** When the notice was made, in ms since 1970. */
   time: Schema.Finite,
   notice: Notice,
+  /** All destinations that were given this notice. None of them gets it again if `sink` is deleted. */
+  recipients: Schema.optionalKey(Schema.Array(Schema.String)),
 })
 export type OwedNotice = typeof OwedNotice.Type

@@ -31,6 +31,7 @@ export const owedNotices = (
   notices: ReadonlyArray<Notice>,
   time: number,
 ): ReadonlyArray<OwedNotice> =>
-  notices.flatMap((notice) =>
-    noticeDestinations(catalog, sinks).map((sink) => ({ id: randomBytes(32).toString("hex"), sink, time, notice })),
-  )
+  notices.flatMap((notice) => {
+    const recipients = noticeDestinations(catalog, sinks)
+    return recipients.map((sink) => ({ id: randomBytes(32).toString("hex"), sink, time, notice, recipients }))
+  })

@@ -29,6 +29,8 @@ export const FaultAlert = Schema.Struct({
   isDelivered: Schema.Boolean,
   /** Where it has opened an incident: the `receivers` of its sink at that time. */
   receivers: Schema.optional(Schema.Array(Schema.String)),
+  /** Of a notice: all destinations that were given it. */
+  recipients: Schema.optional(Schema.Array(Schema.String)),
   receipt: Schema.optional(Schema.Json),
   /**
    * Set once no fault is left. The alert is deleted when the destination has accepted its resolution. A notice is sent
@@ -40,7 +42,7 @@ export const FaultAlert = Schema.Struct({
 })
 export type FaultAlert = typeof FaultAlert.Type
 
-export const alertOfNotice = ({ id, sink, time, notice }: OwedNotice): FaultAlert => ({
+export const alertOfNotice = ({ id, sink, time, notice, recipients }: OwedNotice): FaultAlert => ({
   id,
   sink,
   group: id,
@@ -48,6 +50,7 @@ export const alertOfNotice = ({ id, sink, time, notice }: OwedNotice): FaultAler
   report: { severity: "info", fields: [], ...notice, cause: "notice", network: null, remedy: "" },
   faults: [],
   isDelivered: false,
+  recipients,
   end: { at: time, how: "notice" },
 })
 

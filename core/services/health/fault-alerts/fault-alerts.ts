@@ -6,6 +6,7 @@
  * A notice is stored with the change that it tells of, and sent from here too.
  */
 import { Array, Clock, Effect, FiberMap, Semaphore } from "effect"
+import { noticeDestinations } from "../../../definitions/consequences/notices.ts"
 import { backgroundJob } from "../../../plugin/background-job.ts"
 import type { SinkRuntime } from "../../../flow/sinks/sink-handle.ts"
 import type { StorageError } from "../../../storage/error.ts"
@@ -190,10 +191,24 @@ export const sendFaults = Effect.fnUntraced(function* (conditions: Effect.Effect
     return new Set(wanted.map(({ sink, root }) => pairOf(sink, root.ref)))
   }
 
+  /** Gives a notice whose sink is gone to the destinations that lack it. Returns false if no destination is left. */
+  const passOn = (notice: FaultAlert): boolean => {
+    const destinations = noticeDestinations(catalog, sinks).filter((sink) => !isSinkGone(sink))
+    const { recipients = [], since, report } = notice
+    // Several of its sinks may be gone.
+    const isHeldFor = (sink: string) =>
+      store.held
+        .values()
+        .some(({ alert }) => alert.sink === sink && alert.since === since && alert.report.text === report.text)
+    for (const sink of destinations.filter((one) => !recipients.includes(one) && !isHeldFor(one)))
+      store.open({ ...notice, sink, recipients: Array.union(recipients, destinations) })
+    return destinations.length > 0
+  }
+
   /**
    * Adapts the alerts to changes of their sinks. An incident at a receiver that its sink no longer has becomes a fault,
    * and the new receiver is told. An alert is dropped if its sink is gone, or if it ended long ago and was never
-   * delivered.
+   * delivered. A notice is first passed on to the remaining destinations.
    */
   const followSinks = Effect.fnUntraced(function* (now: number) {
     for (const one of store.held) {
@@ -206,7 +221,8 @@ export const sendFaults = Effect.fnUntraced(function* (conditions: Effect.Effect
       }
       if (former.length > 0) one.alert = { ...one.alert, isDelivered: false, receivers: [] }
       const forgetAfterMs = isNotice(one.alert) ? FORGET_NOTICE_AFTER_MS : FORGET_AFTER_MS
-      if (isSinkGone(sink) || (!isDelivered && now - (end?.at ?? now) >= forgetAfterMs)) store.held.delete(one)
+      const isTooOld = !isDelivered && now - (end?.at ?? now) >= forgetAfterMs
+      if (isTooOld || (isSinkGone(sink) && (!isNotice(one.alert) || passOn(one.alert)))) store.held.delete(one)
     }
   })
 

@@ -47,6 +47,7 @@ const queueOf = (subject: Inspected): QueueName | null => {
 
 export const timelockScheduled = preset({
   name: "timelock-scheduled",
+  essential: true,
   description: "A call is scheduled in a timelock.",
   misfit: (subject) =>
     unless(

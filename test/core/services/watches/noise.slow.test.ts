@@ -1,6 +1,7 @@
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
-import { maxUint256 } from "viem"
+import { maxUint256, pad, toHex, zeroHash } from "viem"
+import { makeOffers, suggestedCandidates } from "../../../../core/services/presets/offers/offers.ts"
 import { ACCOUNT } from "../../../support/anvil.ts"
 import { THIEF, usd } from "../../../support/constants.ts"
 import type { PlanName } from "../../../support/plans.ts"
@@ -48,6 +49,27 @@ it.live.each([undefined, "alchemy", "publicnode"] as const)(
       assert.lengthOf(messagesOf("unlimited-approval"), 5)
       assert.isDefined(yield* monitor("unlimited-approval"), "the idle Safe keeps it")
     }),
+)
+
+it.live("pauses and scheduled calls are no noise, however often they come", () =>
+  Effect.gen(function* () {
+    const { contracts, token, pass, resources } = yield* start()
+    const timelock = yield* wait(() => contracts.timelock())
+    const SCHEDULE = "schedule(address,uint256,bytes,bytes32,bytes32,uint256)"
+    for (let i = 0; i < 28; i++) {
+      yield* wait(() => contracts.send(timelock, SCHEDULE, token, 0n, "0x", zeroHash, pad(toHex(i)), 7200n))
+      for (const call of ["pause()", "unpause()"]) yield* wait(() => contracts.send(token, call))
+      yield* pass(1200)
+    }
+    const leftOut = Effect.fnUntraced(function* (address: string, name: string) {
+      const inspection = yield* resources().inspectAddress("n", address)
+      const subject = { resources: resources(), inspection, existing: new Map() }
+      const candidates = (yield* suggestedCandidates(subject)).filter(({ preset }) => preset.name === name)
+      return (yield* makeOffers(subject, candidates)).offers[0]!.leftOut
+    })
+    assert.isNull(yield* leftOut(token, "paused"))
+    assert.isNull(yield* leftOut(timelock, "timelock-scheduled"))
+  }),
 )
 
 /** A vault that holds all of a token. Burning from it lowers both its share price and the token's supply. */

@@ -66,6 +66,27 @@ it.effect("the chat gets a notice although only a pager gets faults", () =>
   }),
 )
 
+it.effect.each([[["chat"]], [["chat", "phone"]]])(
+  "a notice outlasts its sink, and arrives once; it was for %j",
+  ([sinks]) =>
+    Effect.gen(function* () {
+      const { start, after, down } = yield* makeNotifier([])
+      const server = yield* start
+      down.add("chat")
+      yield* server.putRoute({ id: "all", match: {}, sinks })
+      yield* server.putWatch(watchOf("w", A))
+      yield* server.deleteWatch("w")
+      const told = yield* after(6)
+      yield* server.deleteRoute("all")
+      yield* server.deleteSink("chat")
+      told.push(...(yield* after(16)))
+      yield* server.putRoute({ id: "all", match: {}, sinks: ["phone"] })
+      told.push(...(yield* after(16)))
+      assert.lengthOf(told, 1)
+      assert.match(told[0]!, /^phone .* is no longer watched/)
+    }),
+)
+
 it.effect("a notice outlasts a failing chat and its server", () =>
   Effect.gen(function* () {
     const { start, after, down } = yield* makeNotifier(usualRoutes(true))

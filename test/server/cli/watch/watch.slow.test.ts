@@ -332,7 +332,7 @@ describe("watch", () => {
       yield* run(`add ${wallet} --preset funds-leaving --set percent=30 --set every=1s --set tokens=${other}`)
       const fileOf = (part: string) =>
         join(cwd, `seeds/monitors/${monitorFiles().find((id) => id.endsWith(part))}.yaml`)
-      for (const end of ["-paused", "-paused-silently"]) rmSync(fileOf(end))
+      rmSync(fileOf("-supply-changed"))
       appendFileSync(fileOf("-owner-changed"), "labels: { team: mine }\n")
 
       const server = yield* startServe({}, { cwd })
@@ -364,7 +364,7 @@ describe("watch", () => {
       assert.deepInclude(choices[token!.toLowerCase()], {
         "failed-calls": true,
         "large-mint": { amount: 5000 },
-        paused: false,
+        "supply-changed": false,
       })
       assert.deepInclude(choices[wallet]["funds-leaving"], { percent: 30, trusted: [FRIEND], tokens: [other] })
       const derived = (data: any) => data.watch.addresses.flatMap((one: any) => one.monitors.map(({ id }: any) => id))

@@ -44,6 +44,7 @@ const byEvents = (subject: Contract, event: ReadonlyArray<string>): Draft => {
 
 export const paused = preset({
   name: "paused",
+  essential: true,
   description: "A contract is paused, or its pause ends.",
   // With "plan", an inspection updates the monitor after an upgrade, and its matches cause no inspection.
   reveals: "plan",
