@@ -16,6 +16,7 @@ const MEANINGS: Readonly<Record<string, string>> = {
   past_unread: "it was edited or disabled before some blocks were read",
   move_unread: "it missed blocks when it moved to another network",
   edit_reorged: "a reorg retracted payments that it matched before you edited it",
+  maybe_missed: "it may have missed matches that its source could not rule out",
   children_missed: "it may lack the events of contracts that were found late",
   past_unsent: "it held back past matches that a sink may already have",
   breach_missed: "its predicate was true in skipped blocks, and no alert fired",

@@ -77,7 +77,7 @@ const isGap = ({ code }: SkippedRange): boolean => code === "gap"
 const isUnsampled = ({ code }: SkippedRange): boolean => code === "gap_unsampled"
 
 export const skippedText = ({ from, to, count, reason, code }: SkippedRange, noun: PositionNoun): string =>
-  code === "edit_reorged"
+  code === "edit_reorged" || code === "maybe_missed"
     ? reason
     : `${from === to ? `${noun} ${from} was` : `${count} ${noun}s from ${from} to ${to} were`} skipped: ${reason}`
 

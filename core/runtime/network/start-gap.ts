@@ -1,7 +1,11 @@
-/* The blocks that a late start may have passed over. They are stored among the source's records, to outlast a restart. */
+/*
+ * The blocks that a late start may have passed over. They are stored among the source's records with the start, and then
+ * become a skipped range of each monitor.
+ */
 import { Clock, Effect } from "effect"
-import { firstFew } from "../../base/text.ts"
+import { trackedOf } from "../../definitions/catalog/monitor-table.ts"
 import { OwnedNetwork } from "../../flow/ownership/owned-network.ts"
+import { skippedOfMonitor } from "../../flow/pipeline/skipped.ts"
 import { nextOf, startOf } from "../../model/cursor.ts"
 import type { SourceRecord } from "../../plugin/contract/source.ts"
 import { SupervisedNetwork } from "./supervised-network.ts"
@@ -9,7 +13,6 @@ import { SupervisedNetwork } from "./supervised-network.ts"
 export interface StartGap {
   /** When the network should have started, in ms. */
   readonly since: number
-  readonly startedAt: number
   /** The first block that may be missing; null if that is unknown. */
   readonly from: number | null
   /** The first block that the network reads. */
@@ -18,21 +21,12 @@ export interface StartGap {
 
 const KEY = "blockwatcher:gap"
 
-/**
- * How long the warning about blocks that a late start may have missed is shown at most. It must also end where no
- * backfill is possible or needed.
- */
-const SHOWN_MS = 7 * 86_400_000
-
 export const isGapRecord = ({ key }: SourceRecord): boolean => key === KEY
 
 export const gapRecord = (gap: StartGap): SourceRecord => ({ key: KEY, value: JSON.stringify(gap), cursor: startOf(0) })
 
-export const gapText = (
-  { since, from, first }: StartGap,
-  backfills = [`MONITOR --from ${from ?? "BLOCK"} --sink SINK`],
-): string =>
-  `the network could not start at ${new Date(since).toISOString()}, and matches before block ${first} may be missing. To deliver them, run ${firstFew(backfills, 5, (one) => `\`blockwatcher backfill ${one}\``)}`
+export const gapText = ({ since, from, first }: StartGap, monitor = "MONITOR", sinks: ReadonlyArray<string> = []) =>
+  `the network could not start at ${new Date(since).toISOString()}, and matches before block ${first} may be missing. To deliver them, run \`blockwatcher backfill ${monitor} --from ${from ?? "BLOCK"} --sink ${sinks.join(" --sink ") || "SINK"}\``
 
 /** The monitors that began with the network, and that no backfill has taken through the gap. */
 const monitorsWithGap = Effect.fnUntraced(function* ({ from, first }: StartGap) {
@@ -48,32 +42,24 @@ const monitorsWithGap = Effect.fnUntraced(function* ({ from, first }: StartGap) 
   return catalog
     .enabledMonitorsOf(network)
     .filter(({ effectiveFrom }) => effectiveFrom === null || nextOf(effectiveFrom) <= first)
-    .map(({ stored }) => stored.definition)
-    .filter(({ id }) => !filled.has(id))
+    .filter(({ stored }) => !filled.has(stored.definition.id))
 })
 
-/** Shows a stored gap in the network's warning, and keeps that up to date until the scope closes. */
-export const showGap = Effect.fnUntraced(function* (record: SourceRecord) {
+/** Turns a stored gap into a fault of each monitor that lacks it, which lasts until it is repaired or dismissed. */
+export const reportGap = Effect.fnUntraced(function* (record: SourceRecord) {
   const { owner, storage } = yield* OwnedNetwork
-  const { catalog, condition } = yield* SupervisedNetwork
+  const { catalog } = yield* SupervisedNetwork
   const gap = JSON.parse(record.value) as StartGap
-  /** Returns the wait for the next update, or null after the last. */
-  const update = Effect.gen(function* () {
-    const refreshed = condition.refreshed.next
-    const leftMs = gap.startedAt + SHOWN_MS - (yield* Clock.currentTimeMillis)
-    const monitors = leftMs > 0 ? yield* monitorsWithGap(gap) : []
-    const backfills = monitors.map((monitor) => {
-      const sinks = catalog.effectiveSinks(monitor)
-      return `${monitor.id} --from ${gap.from ?? "BLOCK"} --sink ${sinks.join(" --sink ") || "SINK"}`
-    })
-    condition.missedAtStart = monitors.length === 0 ? null : gapText(gap, backfills)
-    return leftMs > 0 ? Effect.timeoutOption(refreshed, leftMs) : null
+  const to = gap.first - 1
+  const from = Math.min(gap.from ?? to, to)
+  const now = yield* Clock.currentTimeMillis
+  const changed = (yield* monitorsWithGap(gap)).flatMap((entry) => {
+    const { definition } = entry.stored
+    const tracked = trackedOf(entry)
+    const reason = gapText(gap, definition.id, catalog.effectiveSinks(definition))
+    tracked?.skipped.note({ from, to, count: to - from + 1, code: "maybe_missed", reason }, now)
+    return tracked === undefined ? [] : [skippedOfMonitor(tracked)]
   })
-  let wait = yield* update
-  yield* Effect.forkScoped(
-    Effect.gen(function* () {
-      while (wait !== null) wait = yield* Effect.andThen(wait, update)
-      yield* storage.changeStart(owner, { moveTo: null, records: [], forget: [record] })
-    }),
-  )
+  if (changed.length > 0) yield* storage.putSkipped(owner, changed)
+  yield* storage.changeStart(owner, { moveTo: null, records: [], forget: [record] })
 })

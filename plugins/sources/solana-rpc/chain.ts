@@ -4,7 +4,7 @@ import { noAnswers, oncePerObject, SourceRefused } from "../../../core/plugin/in
 import type { BlockChain, ReadBlock } from "../../shared/blocks/chain.ts"
 import { makeGiveWay } from "../../shared/json-rpc/give-way.ts"
 import { type Nodes, orUnavailable, RpcFailure, unavailable } from "../../shared/json-rpc/index.ts"
-import { type BlindSpot, makeWarn } from "./blind-spots.ts"
+import { type BlindSpot, makeAddSpots, skippedOf } from "./blind-spots.ts"
 import type { Block, Header } from "./block.ts"
 import { Routing, timeOf } from "./events.ts"
 import { makeHead } from "./head.ts"
@@ -46,25 +46,24 @@ type Read = (
 const readRange: Read = Effect.fnUntraced(function* (range, reader, interests) {
   const watched = yield* reader.watched(range, [])
   const { blocks } = yield* reader.read(range, watched && watched.map(({ address }) => ({ address, open: range.from })))
-  return (yield* Effect.forEach(blocks, reader.route)).map(({ block, spots }) => {
-    const place = { from: block.primary, to: block.primary, count: 1 }
-    const skipped = spots.flatMap(({ concerns, problem }) =>
-      interests.filter(concerns).map(({ id }) => ({ ...place, interest: id, reason: problem })),
-    )
-    return { ...block, skipped }
-  })
+  const routed = yield* Effect.forEach(blocks, reader.route)
+  return routed.map(({ block, spots }) => ({ ...block, skipped: skippedOf(spots, interests, block.primary) }))
 })
 
-const readForRun = ({ answers = noAnswers, report = () => Effect.void }: SourceRun<Selector>): Read => {
+const readForRun = ({ answers = noAnswers }: SourceRun<Selector>): Read => {
   const read = makeReadWithMissed(answers)
-  const warn = makeWarn(answers, report)
+  const addSpots = makeAddSpots(answers)
   return (range, reader, interests) =>
     read(range, reader, (blocks, missed) =>
       Effect.gen(function* () {
         const routed = yield* Effect.forEach(blocks, reader.route)
-        const reached = Math.max(range.from, blocks.at(-1)?.slot ?? 0)
-        yield* warn([...missed, ...routed.flatMap(({ spots }) => spots)], interests, reached)
-        return routed.map(({ block }) => block)
+        const spots = [...missed, ...routed.flatMap((one) => one.spots)]
+        return yield* addSpots(
+          routed.map(({ block }) => block),
+          range.from,
+          spots,
+          interests,
+        )
       }),
     )
 }

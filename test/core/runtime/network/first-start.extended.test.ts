@@ -1,11 +1,12 @@
 import { assert, describe, it } from "@effect/vitest"
-import { Effect } from "effect"
+import { Clock, Effect } from "effect"
 import { Blockwatcher, layerSqlite, type SinkEvent } from "../../../../core/index.ts"
 import { BlocksPlugin } from "../../../../plugins/shared/blocks/api.ts"
 import { ledgerNode } from "../../../plugins/shared/json-rpc/ledger-node.ts"
 import { HOUR_MS } from "../../../support/constants.ts"
 import { waitForCheckpoint, waitForNetwork } from "../../../support/network.ts"
-import { databaseFile, networkNow, resourcesOf, type Runtime, startRuntime } from "../../../support/runtime.ts"
+import { databaseFile, resourcesOf, type Runtime, startRuntime } from "../../../support/runtime.ts"
+import { waitFor } from "../../../support/wait.ts"
 
 /** A chain of 10 old blocks, each of which pays alice. Its clock is off by `skewMs`. */
 const makeOldChain = Effect.fnUntraced(function* (skewMs = 0) {
@@ -45,13 +46,21 @@ const makeOldChain = Effect.fnUntraced(function* (skewMs = 0) {
         ],
       },
     }) satisfies Parameters<typeof startRuntime>[0]
-  const mine = () => {
-    while (node.height < 13) times[++node.height] = Math.floor((Date.now() + skewMs) / 1000) * 1000
+  const mine = (height = 13) => {
+    while (node.height < height) times[++node.height] = Math.floor((Date.now() + skewMs) / 1000) * 1000
   }
   return { node, paid, options, mine }
 })
 
 const addAlice = (runtime: Runtime) => resourcesOf(runtime).changeList("customers", { add: ["alice"] })
+
+const errorOf = (runtime: Runtime) => Effect.map(resourcesOf(runtime).monitors, ([monitor]) => monitor!.error)
+
+const clockAhead = (ms: number) =>
+  Effect.map(Clock.Clock, (real): Clock.Clock => {
+    const now = () => real.currentTimeMillisUnsafe() + ms
+    return Object.assign(Object.create(real), { currentTimeMillisUnsafe: now, currentTimeMillis: Effect.sync(now) })
+  })
 
 const untilError = (runtime: Runtime) => waitForNetwork(runtime, "it has an error", ({ error }) => error !== null)
 
@@ -87,7 +96,7 @@ describe("a new network that starts at the latest block", () => {
     }),
   )
 
-  it.live("warns after an outage if the chain's clock lags, across restarts and until a backfill", () =>
+  it.live("warns after an outage if the chain's clock lags, across restarts and edits, until a backfill", () =>
     Effect.gen(function* () {
       const { node, paid, options, mine } = yield* makeOldChain(-HOUR_MS)
       const path = yield* databaseFile
@@ -99,12 +108,15 @@ describe("a new network that starts at the latest block", () => {
       mine()
       node.fault = () => undefined
       yield* Effect.scoped(Effect.tap(start, (first) => waitForCheckpoint(first, "test", 13)))
-      const runtime = yield* start
+      const runtime = yield* Effect.provideService(start, Clock.Clock, yield* clockAhead(8 * 24 * HOUR_MS))
       yield* waitForNetwork(runtime, "it runs", ({ state }) => state === "RUNNING")
-      const { warning: advice } = yield* networkNow(runtime, "test")
+      yield* resourcesOf(runtime).putMonitor({ ...monitors[0]!, predicate: "height > 1" })
+      const advice = yield* errorOf(runtime)
       assert.match(advice ?? "", /before block 13 may be missing.*`blockwatcher backfill paid --from 11 --sink mine`/)
+      mine(14)
+      yield* waitForCheckpoint(runtime, "test", 14)
       yield* resourcesOf(runtime).backfillMonitor("paid", { from: 11, sinks: ["mine"] })
-      yield* waitForNetwork(runtime, "all is well", ({ warning }) => warning === null && paid.includes(11))
+      yield* waitFor("all is well", errorOf(runtime), (error) => error === null && paid.includes(11))
     }),
   )
 
@@ -148,8 +160,10 @@ describe("a new network that starts at the latest block", () => {
       node.fault = () => undefined
       yield* waitForCheckpoint(runtime, "test", 13)
       assert.deepStrictEqual(paid, [...expected])
-      const { warning } = yield* networkNow(runtime, "test")
-      assert.match(warning ?? "", expected.length === 3 ? /^$/ : /before block 13 may be missing.*backfill/)
+      assert.match(
+        (yield* errorOf(runtime)) ?? "",
+        expected.length === 3 ? /^$/ : /before block 13 may be missing.*backfill/,
+      )
     }),
   )
 })

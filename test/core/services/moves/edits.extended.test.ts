@@ -33,9 +33,11 @@ describe("a payment that a reorg mines again", () => {
       yield* watch(9)
       const [fault] = yield* faults("edit_reorged")
       assert.include(fault?.text ?? "", "1 payment")
-      yield* runAdvice((yield* watch(1, 9)).runtime, fault!.text)
+      const undone = yield* watch(1, 9)
+      assert.deepStrictEqual((yield* faults("edit_reorged"))[0]?.text, fault!.text)
+      yield* runAdvice(undone.runtime, fault!.text)
       yield* waitUntil("it is credited again", () => service.credited().length === 2)
-      assert.isEmpty(yield* faults("edit_reorged"))
+      yield* waitFor("the fault ends", faults("edit_reorged"), ({ length }) => length === 0)
     }),
   )
 

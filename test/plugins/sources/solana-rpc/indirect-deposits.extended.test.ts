@@ -71,7 +71,7 @@ describe("a side account", () => {
     }),
   )
 
-  it.live("gives a warning if it was never listed, and the index names its end too late", () =>
+  it.live("reports a fault if it was never listed, and the index names its end too late", () =>
     Effect.gen(function* () {
       const { ledger, node, sol, generate, run } = yield* start
       const [monitors, hidden] = [yield* generate(alice, { amount: "1" }), hiddenIn(node)]
@@ -81,7 +81,7 @@ describe("a side account", () => {
       const { resources, reached } = yield* run(monitors)
       hidden.clear()
       yield* reached(ledger.mine())
-      assert.include((yield* resources.monitors)[1]!.warning ?? "", side)
+      assert.include((yield* resources.monitors)[1]!.error ?? "", side)
     }),
   )
 
@@ -242,19 +242,19 @@ describe("plain SOL that is sent to an account of wrapped SOL", () => {
     }),
   )
 
-  it.live("gives a warning for the uncertain part if the wallet and someone else both spent", () =>
+  it.live("reports a fault for the uncertain part if the wallet and someone else both spent", () =>
     Effect.gen(function* () {
       const { ledger, a, generate, run } = yield* start
       ledger.send([transferSol(bob, a.wrapped, 5n * SOL), transferSol(alice, carol, 2n * SOL)])
       ledger.send([sync(a.wrapped)])
       const { resources, sol } = yield* run(yield* generate(alice))
       const [coin, tokens] = yield* resources.monitors
-      assert.deepStrictEqual([sol(), coin!.warning], [[3], null])
-      assert.include(tokens!.warning ?? "", `2000000000 lamports reached ${a.wrapped}`)
+      assert.deepStrictEqual([sol(), coin!.error], [[3], null])
+      assert.include(tokens!.error ?? "", `2000000000 lamports reached ${a.wrapped}`)
     }),
   )
 
-  it.live("gives a warning that survives a restart if the node has pruned the payment", () =>
+  it.live("reports a fault that survives a restart if the node has pruned the payment", () =>
     Effect.gen(function* () {
       const { ledger, node, a, generate, run } = yield* start
       const [monitors, path] = [yield* generate(alice), yield* databaseFile]
@@ -265,8 +265,8 @@ describe("plain SOL that is sent to an account of wrapped SOL", () => {
       const check = Effect.gen(function* () {
         const { resources, matches } = yield* run(monitors, {}, path)
         const [coin, tokens] = yield* resources.monitors
-        assert.deepStrictEqual([matches, coin!.warning], [[], null])
-        assert.include(tokens!.warning ?? "", `2000000000 lamports reached ${a.wrapped}`)
+        assert.deepStrictEqual([matches, coin!.error], [[], null])
+        assert.include(tokens!.error ?? "", `2000000000 lamports reached ${a.wrapped}`)
       })
       for (let i = 0; i < 2; i++) yield* Effect.scoped(check)
     }),

@@ -122,8 +122,8 @@ describe("an index of signatures that trails", () => {
       yield* reached(payAlice(ledger, 3))
       assert.isBelow(node.slotsRead.length, 600)
       const [own, other] = yield* resources.monitors
-      assert.match(own!.warning ?? "", /changed in the slots 8 to \d+,.* recheck/)
-      assert.isNull(other!.warning)
+      assert.match(own!.error ?? "", /changed in the slots 8 to \d+,.* recheck/)
+      assert.isNull(other!.error)
       ledger.setBalance(alice, 20n * SOL)
       yield* reached(mine(ledger, 5))
       node.first = ledger.head

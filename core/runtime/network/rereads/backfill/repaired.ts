@@ -4,6 +4,7 @@ import { OwnedNetwork } from "../../../../flow/ownership/owned-network.ts"
 import { isRecheckable, needsBackfill, skippedOfMonitor } from "../../../../flow/pipeline/skipped.ts"
 import type { SkippedRange } from "../../../../storage/stored.ts"
 import { SupervisedNetwork } from "../../supervised-network.ts"
+import { watchedFromOf } from "../recheck/reach.ts"
 
 /** Ends the skipped ranges that a monitor's finished backfill has read, if no ledger still lacks a match. */
 export const forgetBackfilled = Effect.fnUntraced(function* (monitor: string) {
@@ -22,8 +23,9 @@ export const forgetBackfilled = Effect.fnUntraced(function* (monitor: string) {
   if (findings.problems.length + findings.skipped.length + withheld.unknownCount > 0) return
   if (withheld.obstacles.beforeStart !== undefined) return
   if (ledgersOf({ catalog, sinks: registry }, entry.stored.definition).some((sink) => !sinks.includes(sink))) return
-  const isRead = (range: SkippedRange) =>
-    (needsBackfill(range) || (!isStateful && isRecheckable(range))) && range.from >= from && range.to <= to.primary
+  const isEndedByBackfill = (range: SkippedRange) =>
+    needsBackfill(range) || (isRecheckable(range) && (!isStateful || range.to < watchedFromOf(entry)))
+  const isRead = (range: SkippedRange) => isEndedByBackfill(range) && range.from >= from && range.to <= to.primary
   if (compiled.skipped.narrow((range) => (isRead(range) ? null : range)))
     yield* storage.putSkipped(owner, [skippedOfMonitor(compiled)])
 })

@@ -248,6 +248,8 @@ const forgetSkipped = Effect.fnUntraced(function* ({ monitors }: RecheckPlan, pr
         return progress.restOf(compiled.id, range, watchedFromOf(entry)) ?? afterRecheck(compiled, range)
       if (progress.spare === undefined && isUndecodable(range) && isRecheckable(range))
         return progress.restOf(compiled.id, range, watchedFromOf(entry))
+      // No recheck reads for a monitor before its start or its last edit.
+      if (range.code === "maybe_missed" && range.from < watchedFromOf(entry)) return range
       return progress.spare === undefined && isRecheckable(range) && progress.hasChecked(compiled.id, range)
         ? null
         : range
