@@ -223,8 +223,8 @@ describe("follow after a restore", () => {
       yield* prune
       const { code, oldest } = yield* failureOf({ ...only, after })
       assert.strictEqual(code, "STALE_POSITION")
-      // A released subscription still starts at the oldest item.
-      yield* Effect.asVoid(feed.open({ kinds: ["MatchEmitted"], monitor: "b", after }))
+      // A reader that accepts the gap starts at the oldest item.
+      yield* Effect.asVoid(feed.open({ kinds: ["MatchEmitted"], monitor: "b", after, strict: false }))
 
       const starts = new Set<string>()
       for (const from of [oldest, "0"]) yield* take(1, { ...only, after: from, onConnect: (at) => starts.add(at) })

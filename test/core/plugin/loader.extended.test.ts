@@ -159,8 +159,8 @@ import { Egress } from "blockwatcher/plugin"
 `
       const root = yield* directory({
         "one.ts": sink("one", same).replace(
-          "make: ()",
-          "identity: { E, S, NodeHttpClient, isAddress, third: egressKey, Egress },\n  make: ()",
+          "config: Schema.Struct({})",
+          "config: Schema.Struct({}).annotate({ identity: { E, S, NodeHttpClient, isAddress, third: egressKey, Egress } })",
         ),
         "node_modules/effect/package.json": JSON.stringify({ name: "effect", exports: "./index.js", type: "module" }),
         "node_modules/effect/index.js": "export const Effect = 'wrong copy', Schema = {}",
@@ -170,7 +170,7 @@ import { Egress } from "blockwatcher/plugin"
       const [entry] = yield* load(root)
       assert.isDefined(entry)
       assert.strictEqual(outcome(entry), "one")
-      const { identity } = entry.plugin as unknown as { readonly identity: Record<string, any> }
+      const identity = entry.plugin!.config.ast.annotations!["identity"] as Record<string, any>
       assert.strictEqual(identity["E"].Schema, Schema)
       assert.strictEqual(identity["E"].Effect.gen, Effect.gen)
       assert.strictEqual(identity["S"].Struct, Schema.Struct)

@@ -168,7 +168,7 @@ describe.each(states)("hot statements on tables that are %s", (tables) => {
     ["oldestOwed", "deliveries_owed", "network = $1) AND (sink = $2)"],
     ["standingMembers", "matches_kept", "network = $1) AND (ROW(kept_primary, kept_secondary) >= ROW($2, $3))"],
     ["replayDelivered", "deliveries_pkey", "seq = $3)"],
-    ["replayFailed", "deliveries_pkey", "seq = $4)"],
+    ["replayFailed", "deliveries_pkey", "seq = $5)"],
     ["discard", "deliveries_pkey", "seq = ANY ($2))"],
     ["requeueableRetractions", "deliveries_dead_retracted_sink", "network = $1) AND (sink = $2) AND (died > 0)"],
     ["deadLetter", "deliveries_pkey", "seq = $1)"],

@@ -22,7 +22,7 @@ describe("selectors with a factory", () => {
   }
 
   it("yield what those with addresses yield, and may have lookalikes", () => {
-    assert.deepStrictEqual(evmRpc.describe(ofChildren()), {
+    assert.deepStrictEqual(evmRpc.describe(ofChildren({ start: 0 })), {
       ...evmRpc.describe({ kind: "event", event: TRANSFER, address: FACTORY }),
       hasLookalikes: true,
     })
