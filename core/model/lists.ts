@@ -21,6 +21,8 @@ export interface ListUse {
   readonly isSearched?: boolean
   /** @internal Set if a new member can only make the expression false, as in `!(from in list('own'))`. */
   readonly onlyExcludes?: boolean
+  /** @internal The path that an expression looks up, such as `payment.from`. A comprehension's variable is written `*`. */
+  readonly operand?: string
   /** Returns what was expected if a value cannot be used here, and otherwise null. Such values are refused. */
   readonly check?: (value: string) => string | null
   /**

@@ -1,5 +1,6 @@
 import { Context, Effect, Layer } from "effect"
 import type { Conflict, Refused } from "../definitions/error.ts"
+import type { HeldRemovals } from "../definitions/seeds/held-removals.ts"
 import type { SeedFile } from "../definitions/seeds/read.ts"
 import type { Egress } from "../plugin/egress.ts"
 import type { Plugins } from "../plugin/registry.ts"
@@ -16,6 +17,8 @@ export interface SeedsOptions {
    * values of lists are applied, and the cause of the `Conflict` is `WaitsShortened`.
    */
   readonly mayShorten?: ReadonlyArray<string>
+  /** @internal Set for a watched folder, whose lists may be half written. Apply it again when a held removal is due. */
+  readonly heldRemovals?: HeldRemovals
   /**
    * @internal Set for the check of a folder that is refused in any case, because other files of it cannot be read. The
    * check then raises the fault for lists whose changes stay out.

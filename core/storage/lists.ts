@@ -2,7 +2,7 @@ import { setImmediate } from "node:timers/promises"
 import type { EntityManager } from "@mikro-orm/core"
 import { Struct } from "effect"
 import { MAX_SECONDARY } from "../model/cursor.ts"
-import { INHERITED, type ListEntry } from "./operations/lists.ts"
+import { INHERITED, type ListChange, type ListEntry } from "./operations/lists.ts"
 import { execute, select } from "./orm.ts"
 import type { ResourceChanges } from "./stored.ts"
 
@@ -34,11 +34,13 @@ export const hasStaleList = async (em: EntityManager, { lists = [] }: ResourceCh
 
 /**
  * Marks new entries on a network, so that they count from what it has not committed. In a primary that is partly
- * committed, both the added and the removed values count.
+ * committed, both the added and the removed values count. A network that has never caught up is reading history, so it
+ * gets no `changed_at`, and records no head.
  */
-const MARK = `INSERT INTO list_marks (network, seq, adds_from, removes_from, since, is_open)
+const MARK = `INSERT INTO list_marks (network, seq, adds_from, removes_from, since, is_open, changed_at, is_backdated)
   SELECT n.id, e.seq, COALESCE(p.minted_primary + CASE p.minted_secondary WHEN ${MAX_SECONDARY} THEN 1 ELSE 0 END, 0),
-    COALESCE(p.minted_primary + 1, 0), CASE e.kind WHEN 'add' THEN CAST(? AS bigint) END, 1
+    COALESCE(p.minted_primary + 1, 0), CASE e.kind WHEN 'add' THEN CAST(? AS bigint) END, 1,
+    CASE p.caught_up WHEN 1 THEN CAST(? AS bigint) END, CAST(? AS integer)
   FROM networks n LEFT JOIN pipelines p ON p.network = n.id CROSS JOIN list_entries e WHERE n.id = ? AND e.seq > ?`
 
 const FIXED_MARK = `INSERT INTO list_marks (network, seq, adds_from, removes_from, is_open)
@@ -46,15 +48,21 @@ const FIXED_MARK = `INSERT INTO list_marks (network, seq, adds_from, removes_fro
   FROM networks n CROSS JOIN list_entries e WHERE n.id = ? AND e.seq > ? AND e.kind = ?`
 
 /** Copies marks. One whose `since` is still being read is left out, so that its values count from the beginning. */
-const INHERIT = `INSERT INTO list_marks (network, seq, adds_from, removes_from, is_open)
+const INHERIT = `INSERT INTO list_marks
+    (network, seq, adds_from, removes_from, is_open, is_backdated, changed_at, min_head, max_head)
   SELECT CAST(? AS text), m.seq, m.adds_from,
-    CASE WHEN e.kind IN ('add', 'seed') AND m.adds_from <= m.removes_from THEN ${INHERITED} ELSE m.removes_from END, 0
+    CASE WHEN e.kind IN ('add', 'seed') AND m.adds_from <= m.removes_from THEN ${INHERITED} ELSE m.removes_from END, 0,
+    m.is_backdated, m.changed_at, m.min_head, m.max_head
   FROM list_marks m JOIN list_entries e ON e.seq = m.seq WHERE m.network = ? AND e.list = ? AND m.since IS NULL
   ON CONFLICT (network, seq) DO NOTHING`
 
-/** Makes the entries that come with a move count from a later primary, on a network that has read nothing. */
+/**
+ * Makes the entries that come with a move count from a later primary, on a network that has read nothing. They record a
+ * head if they would have on the other network.
+ */
 const POSTPONE = `UPDATE list_marks SET is_open = 0, adds_from = ?,
-    removes_from = CASE WHEN e.kind IN ('add', 'seed') THEN ${INHERITED} ELSE ? END
+    removes_from = CASE WHEN e.kind IN ('add', 'seed') THEN ${INHERITED} ELSE ? END,
+    changed_at = (SELECT CAST(? AS bigint) FROM pipelines p WHERE p.network = ? AND p.caught_up = 1)
   FROM list_entries e WHERE e.seq = list_marks.seq AND network = ? AND e.list = ? AND e.seq > ? AND removes_from = 0`
 
 const CLOSED_MARK = "INSERT INTO list_marks (network, seq, adds_from, removes_from, is_open) VALUES (?, ?, 0, 0, 0)"
@@ -82,6 +90,7 @@ const fixedMarker = (em: EntityManager) => {
 export const changeLists = async (
   em: EntityManager,
   { lists = [], deleteLists = [], inheritances = [] }: ResourceChanges,
+  now: number,
 ) => {
   if (lists.length + deleteLists.length + inheritances.length === 0) return
   let seq = Number((await select(em, "SELECT max(seq) AS seq FROM list_entries"))[0]!["seq"] ?? 0)
@@ -105,19 +114,25 @@ export const changeLists = async (
     await append(id, "delete")
   }
   const markAfterHead = fixedMarker(em)
-  for (const { id, add, remove, networks, heads, since = null, isNew, isSeed } of lists) {
+  const changedAt = (change: ListChange | undefined, network: string) =>
+    change?.recordsHeadOn?.includes(network) ? now : null
+  // Removals come first, so that a value which moves is never seen in both lists.
+  for (const change of lists.toSorted((a, b) => Math.sign(b.remove.length) - Math.sign(a.remove.length))) {
+    const { id, add, remove, networks, heads, since = null, isNew, isSeed } = change
     if (isNew) await append(id, "create")
     const before = seq
     await appendValues(id, isSeed ? "seed" : "add", add)
     await appendValues(id, isSeed ? "unseed" : "remove", remove)
+    const isBackdated = Number(since !== null)
     for (const network of networks) {
       const head = heads?.get(network)
-      if (head === undefined) await execute(em, MARK, since, network, before)
+      if (head === undefined) await execute(em, MARK, since, changedAt(change, network), isBackdated, network, before)
       else await markAfterHead(network, head, before)
     }
   }
   for (const { list, from, to, next } of inheritances) {
-    await execute(em, POSTPONE, next, next, to, list, lastStored)
+    const change = lists.find(({ id }) => id === list)
+    await execute(em, POSTPONE, next, next, changedAt(change, to), from, to, list, lastStored)
     await execute(em, INHERIT, to, from, list)
   }
   for (const [network, list] of new Map(inheritances.map((one) => [one.to, one.list]))) {

@@ -308,7 +308,7 @@ const apply = async <Manager extends EntityManager>(
   for (const job of changes.startRereads ?? []) await startReread(em, job, now)
   await changeWatches(em, changes)
   for (const notice of changes.notices ?? []) await em.insert(FaultAlertEntity, noticeRow(notice))
-  await changeLists(em, changes)
+  await changeLists(em, changes, now)
   // Only now, because another network may have inherited them.
   for (const id of changes.deleteNetworks ?? []) await removeListMarks(em, id)
   for (const kind of RESOURCE_KINDS) {

@@ -46,10 +46,12 @@ it.live("addresses are added, retired and moved without losing a deposit", () =>
     yield* waitForDeposits("carol 60000000", "bob 75000000", "alice 400000000")
     assert.notMatch(first.log() + second.log(), /WARN|ERROR/)
 
+    yield* chain.pay(ALICE, usdc(5))
     yield* second.stop
     yield* query("update deposit_addresses set retired = true where customer = 'alice'")
-    const third = yield* start
-    assertShows(third.log(), shown("no longer watches"))
+    yield* start
+    yield* chain.mine(12)
+    yield* waitForDeposits("carol 60000000", "bob 75000000", "alice 400000000", "alice 5000000")
   }),
 )
 

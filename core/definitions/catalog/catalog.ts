@@ -35,7 +35,7 @@ export class Catalog {
     (entry, fields) => this.overlaps.repetitionIn(entry, fields),
   )
   readonly overlaps: Overlaps
-  readonly lists = new Lists()
+  readonly lists: Lists = new Lists((network) => this.totals.get(network)?.listsOfRecipients.keys() ?? [])
   readonly routes = makeRoutes()
   readonly silences = makeSilences((monitor) => this.servedBy(monitor))
   readonly watches = new WatchTable()

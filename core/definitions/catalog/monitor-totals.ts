@@ -26,6 +26,10 @@ export class MonitorTotals {
    * repeat as more is compiled.
    */
   readonly listChecks = new Map<string, Map<ListUse["check"], Set<MonitorEntry>>>()
+  /** How many payment monitors have recipients or senders in each list. */
+  readonly listsOfParties = new Map<string, number>()
+  /** How many enabled payment monitors accept the payments to each list's members. */
+  readonly listsOfRecipients = new Map<string, number>()
 
   /** Adds a monitor with its effective sinks, or takes it away. */
   count(entry: MonitorEntry, sinks: ReadonlyArray<string>, by: 1 | -1): void {
@@ -40,6 +44,10 @@ export class MonitorTotals {
       if (users.size === 0) checks.delete(check)
       else checks.set(check, users)
       this.listChecks.set(list, checks)
+    }
+    for (const [list, parties] of Result.getOrUndefined(entry.active)?.compiled.lists?.parties ?? []) {
+      count(this.listsOfParties, list, by)
+      if (enabled && parties === "recipients") count(this.listsOfRecipients, list, by)
     }
     if (entry.suspended ?? Result.getOrUndefined(entry.active)?.extensions?.length)
       this.extended[by === 1 ? "add" : "delete"](entry)

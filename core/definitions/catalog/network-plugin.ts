@@ -3,7 +3,7 @@ import type { Confirmations } from "../../model/confirmations.ts"
 import type { NetworkDefinition } from "../../model/resource.ts"
 import { covers } from "../../model/wait-order.ts"
 import { decodeWithoutSecrets } from "../../plugin/config/plugin-config.ts"
-import type { SourcePlugin } from "../../plugin/contract/source.ts"
+import type { PaymentScope, SourcePlugin } from "../../plugin/contract/source.ts"
 import type { Plugins } from "../../plugin/registry.ts"
 import type { ExtendedSource } from "../../plugin/config/decode-selector.ts"
 
@@ -25,21 +25,35 @@ export const pluginOfNetwork = (plugins: Plugins["Service"], network: NetworkSou
     const own =
       from.forNetwork && Result.getOrUndefined(Result.map(decodeWithoutSecrets(from, network.config), from.forNetwork))
     const findExtension = plugins.extensionsFor(network.module)
+    const paymentFiltersOf =
+      from.paymentScopeOf && ((selector: unknown) => paymentScopeOn(from, network, selector)?.filters)
+    const added = { ...own, findExtension, paymentFiltersOf }
     // A class instance has members that a spread leaves out.
-    const plugin = own || findExtension ? Object.setPrototypeOf({ ...from, ...own, findExtension }, from) : from
+    const plugin = own || findExtension || paymentFiltersOf ? Object.setPrototypeOf({ ...from, ...added }, from) : from
     narrowed.set(network, { reports, plugin })
   }
   return narrowed.get(network)!.plugin
 }
 
-const configs = new WeakMap<NetworkDefinition, { plugin: SourcePlugin; config: Result.Result<unknown, unknown> }>()
+const configs = new WeakMap<NetworkSource, { plugin: SourcePlugin; config: Result.Result<unknown, unknown> }>()
 
 /** The decoded config of a network. It is kept, so that it is not decoded again for each of the network's monitors. */
-export const decodedConfigOf = (plugin: SourcePlugin, network: NetworkDefinition): Result.Result<unknown, unknown> => {
+export const decodedConfigOf = (plugin: SourcePlugin, network: NetworkSource): Result.Result<unknown, unknown> => {
   if (configs.get(network)?.plugin.config !== plugin.config) {
     configs.set(network, { plugin, config: decodeWithoutSecrets(plugin, network.config) })
   }
   return configs.get(network)!.config
+}
+
+/** What a source says about a selector on a network. Undefined if it does not tell, or the selector pays nothing. */
+export const paymentScopeOn = (
+  plugin: SourcePlugin,
+  network: NetworkSource,
+  selector: unknown,
+): PaymentScope | undefined => {
+  if (plugin.paymentScopeOf === undefined) return undefined
+  const config = decodedConfigOf(plugin, network)
+  return Result.isSuccess(config) ? plugin.paymentScopeOf(selector, config.success) : undefined
 }
 
 /** The confirmations that a network itself waits for. Null if its plugin is not loaded, or refuses its config. */

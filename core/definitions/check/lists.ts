@@ -41,12 +41,15 @@ export const usersAmong = (monitors: Iterable<MonitorEntry>) => {
     })
   return (id: string) => {
     const found = byList.get(id) ?? []
-    const users = [...found, ...broken.filter(({ text }) => text.includes(id))].map(
-      ({ entry }) => entry.stored.definition,
+    const entries = [...found, ...broken.filter(({ text }) => text.includes(id))].map(({ entry }) => entry)
+    const users = entries.map(({ stored }) => stored.definition)
+    const withParties = entries.filter(
+      ({ active }) => Result.isFailure(active) || active.success.compiled.lists!.parties.has(id),
     )
     return {
       monitors: [...new Set(users.map((user) => user.id))],
       networks: [...new Set(users.map(({ network }) => network))],
+      recordsHeadOn: [...new Set(withParties.map(({ stored }) => stored.definition.network))],
       uses: found.map(({ use }) => use),
     }
   }
@@ -70,13 +73,20 @@ export const checkList = Effect.fnUntraced(function* (
 ): Effect.fn.Return<Result.Result<ListChange, ReadonlyArray<Problem>>> {
   const { fields, problems: wrong } = decodeDefinition(ListDefinition, input)
   const { id = "", values = [] } = fields
-  const { networks, uses } = usersOf(id)
+  const { networks, recordsHeadOn, uses } = usersOf(id)
   const list = catalog.lists.all.get(id)
   const rules = { uses, addresses: addressFormatsOf(plugins), stored: list, isSeed }
   const problems = [...wrong, ...(yield* checkValues("values", values, rules))]
   if (problems.length > 0) return Result.fail(problems)
   const changed = yield* difference(list ?? new List(), values, isSeed)
-  return Result.succeed({ id, ...changed, networks: list === undefined ? [] : networks, isNew: !list, isSeed })
+  return Result.succeed({
+    id,
+    ...changed,
+    networks: list === undefined ? [] : networks,
+    recordsHeadOn,
+    isNew: !list,
+    isSeed,
+  })
 })
 
 type Check = NonNullable<ListUse["check"]>

@@ -5,7 +5,7 @@ import type { MonitorLists } from "../../flow/lists/monitor-lists.ts"
 import { revisionOf } from "../../model/canonical.ts"
 import { eventRenderer } from "../../model/event-json.ts"
 import type { EventShape } from "../../model/fields.ts"
-import { observesMisses, windowOf } from "../../model/gate.ts"
+import { isAlertGate, observesMisses, windowOf } from "../../model/gate.ts"
 import { matchIdDeriver } from "../../model/match-id.ts"
 import { MATCHING_KEYS } from "../../model/matching-keys.ts"
 import { paymentIdReader } from "../../model/payment-id.ts"
@@ -125,7 +125,7 @@ const rendererOf = oncePerObject(eventRenderer)
  * @param matchRevision that of the stored monitor, which may come from an earlier spelling (see respelling.ts)
  */
 export const compileMonitor = (
-  plugin: SourcePlugin,
+  plugin: ExtendedSource,
   definition: MonitorDefinition,
   lists: MonitorLists,
   matchRevision?: string,
@@ -137,6 +137,9 @@ export const compileMonitor = (
   if (Result.isFailure(read)) return Result.fail([...read.failure, ...syntaxProblems(plugin, written)])
   const { selector, shape: described } = read.success
   if (gate?.type === "absence") lists.countAdditionsEarly()
+  // An alert follows its list's current members, so a removed one must not fire again.
+  if (described.paymentId != null && (gate === null || !isAlertGate(gate)))
+    lists.countPayments(network, plugin.paymentFiltersOf?.(selector) ?? [])
   for (const use of described.lists ?? []) lists.use({ ...use, path: `selector.${use.path}` })
   const sharing = {}
   const shape = sharedShape(described, sharing)

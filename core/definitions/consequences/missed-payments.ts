@@ -1,12 +1,13 @@
 /*
- * Warns of the changes by which a payment monitor misses payments: it loses an address or a token, or it is disabled.
+ * Warns of the changes by which a payment monitor misses payments: it loses a token, an edit takes an address from it or
+ * changes a limit, or it is disabled. These apply at once, because a token may be exploited, and an edit may be a correction.
  *
- * For example, a network waits for 12 confirmations, and has read up to block 88 while the head is 100. Alice has paid in
- * block 95. If her address leaves the list now, block 95 is read without it, and she is never credited.
+ * For example, a network waits for 12 confirmations, and has read up to block 88 while the head is 100. Alice has paid DAI in
+ * block 95. If DAI leaves the monitor now, she is not credited, so the warning names the blocks 89 to 100 and their backfill.
  */
 import { Effect } from "effect"
 import { firstFew } from "../../base/text.ts"
-import { nextOf } from "../../model/cursor.ts"
+import { type Cursor, nextOf } from "../../model/cursor.ts"
 import type { MonitorDefinition } from "../../model/resource.ts"
 import type { ListChange } from "../../storage/operations/lists.ts"
 import type { Storage } from "../../storage/storage.ts"
@@ -18,6 +19,7 @@ import {
   addressFormatOf,
   includesPayment,
   isEnabledPaymentMonitor,
+  outlineOf,
   paymentScopeOf,
 } from "../warnings/payment-monitor.ts"
 import { type PaymentRisk, paymentRisks } from "../warnings/payment-risks.ts"
@@ -25,15 +27,17 @@ import { namedMonitors } from "../warnings/rules.ts"
 import { ledgersOf, type Surroundings } from "../warnings/warnings.ts"
 import { addressesDroppedByEdit, allowListsOf, listsOfFilter } from "./dropped-addresses.ts"
 
-interface Parts extends Surroundings {
+export interface Parts extends Surroundings {
   readonly storage: Storage["Service"]
+  /** Tells a network's last known head, if this process reads it. */
+  readonly activity: (network: string) => { readonly head: Cursor | null } | undefined
 }
 
-/** Addresses or tokens that a monitor no longer accepts. */
+/** Addresses or tokens that a monitor no longer accepts, or the new limits in its predicate. */
 interface Loss {
   readonly monitor: MonitorEntry
-  readonly kind: "address" | "token"
-  /** The list that they leave, or null if the monitor was edited or pruned. */
+  readonly kind: "address" | "token" | "limit"
+  /** The list that tokens leave, or null if the monitor was edited or pruned. */
   readonly list: string | null
   readonly values: ReadonlyArray<string>
 }
@@ -55,7 +59,7 @@ const isListOfTokens = (parts: Parts, entry: MonitorEntry, list: string): boolea
   return filter !== undefined && listsOfFilter({ entry, filter }).includes(list)
 }
 
-/** The losses of the payment monitors that keep using a list from which members are removed. */
+/** The losses of the payment monitors that keep using a list from which tokens are removed. */
 const lossesByList = (
   parts: Parts,
   { id: list, remove }: ListChange,
@@ -69,10 +73,12 @@ const lossesByList = (
   return monitors.flatMap((monitor): ReadonlyArray<Loss> => {
     const after = versionAfter(monitor)
     const keepsList = after !== undefined && allowListsOf(monitor).has(list) && allowListsOf(after).has(list)
-    if (!keepsList) return []
-    return [{ monitor, kind: isListOfTokens(parts, monitor, list) ? "token" : "address", list, values }]
+    return keepsList && isListOfTokens(parts, monitor, list) ? [{ monitor, kind: "token", list, values }] : []
   })
 }
+
+const limitsOf = ({ stored }: MonitorEntry): ReadonlySet<string> =>
+  new Set(outlineOf(stored.definition).comparisons.flatMap(({ text, isLimit }) => (isLimit ? [text] : [])))
 
 const lossesByEdit = Effect.fnUntraced(function* (
   parts: Parts,
@@ -83,6 +89,8 @@ const lossesByEdit = Effect.fnUntraced(function* (
   const losses: Array<Loss> = []
   const format = addressFormatOf(parts.plugins, networkOf(parts, before))
   if (format === undefined || before.stored.matchRevision === after.stored.matchRevision) return losses
+  const limits = [...limitsOf(after).difference(limitsOf(before))]
+  if (limits.length > 0) losses.push({ monitor: before, kind: "limit", list: null, values: limits })
   const filtersAfter = scopeOf(parts, after)?.filters ?? []
   for (const filter of scopeOf(parts, before)?.filters ?? []) {
     const filterAfter = filtersAfter.find(({ role }) => role === filter.role)
@@ -136,8 +144,17 @@ const firstUnreadBlock = Effect.fnUntraced(function* ({ storage }: Parts, networ
   return checkpoint === null ? null : nextOf(checkpoint)
 })
 
+/** Names the blocks that a network will read with the change, although they may be mined already. */
+const waitingBlocks = ({ activity }: Parts, network: string, from: number | null): string => {
+  const head = activity(network)?.head?.primary
+  if (from === null) return `the blocks that network "${network}" has not read yet`
+  return head !== undefined && head >= from
+    ? `the blocks ${from} to ${head}, which were still waiting on network "${network}"`
+    : `the blocks from ${from} on, which network "${network}" had not read yet`
+}
+
 /** The warning about one loss, which these monitors of one network share. */
-const lossText = Effect.fnUntraced(function* (parts: Parts, losses: ReadonlyArray<Loss>) {
+const lossText = (parts: Parts, losses: ReadonlyArray<Loss>, from: number | null): string => {
   const { monitor, kind, list, values } = losses[0]!
   const network = networkOf(parts, monitor)
   const format = addressFormatOf(parts.plugins, network)
@@ -145,19 +162,21 @@ const lossText = Effect.fnUntraced(function* (parts: Parts, losses: ReadonlyArra
     const address = format?.parse(value) ?? null
     return address === null ? value : format!.format(address)
   })
-  const from = yield* firstUnreadBlock(parts, network.id)
   const commands = losses.map((loss) => backfillCommand(parts, loss.monitor.stored.definition, from))
   const backfill = firstFew(commands, MAX_SHOWN)
   const monitors = namedMonitors(losses.map((loss) => idOf(loss.monitor)))
+  const blocks = waitingBlocks(parts, network.id, from)
+  if (kind === "limit")
+    return `the limit ${shown} of ${monitors} applies at once, also in ${blocks}. If it drops payments that you owe, undo it and run ${backfill}`
   const subject = `${monitors} no longer ${losses.length === 1 ? "watches" : "watch"}`
-  const origin = list === null ? "" : ` of list "${list}"`
   const isSingle = values.length === 1
   const pronoun = isSingle ? "it" : "them"
-  if (kind === "token")
-    return `${subject} the ${isSingle ? "token" : "tokens"} ${shown}${origin}, so payments in ${pronoun} are not credited, including those that are mined but not read yet. To get such payments, put ${pronoun} back and run ${backfill}`
-  const prevention = list === null ? "keep addresses in a list, and remove them" : "remove addresses"
-  return `${subject} ${shown}${origin}, so payments that are mined but still wait for confirmations on network "${network.id}" are never credited. To get them, put the ${isSingle ? "address" : "addresses"} back and run ${backfill}. To lose none, ${prevention} with changeList and afterHead: true`
-})
+  const remedy = `To get such payments, put ${pronoun} back and run ${backfill}`
+  if (kind === "address")
+    return `${subject} ${shown}, so payments to ${pronoun} are not credited, also in ${blocks}. ${remedy}. An address that leaves a list loses none, so keep addresses in one`
+  const origin = list === null ? "" : ` of list "${list}"`
+  return `${subject} the ${isSingle ? "token" : "tokens"} ${shown}${origin}, so payments in ${pronoun} are not credited, also in ${blocks}. ${remedy}`
+}
 
 /** Warns if a payment monitor is disabled or enabled again. It does not read the blocks in between by itself. */
 const switchWarnings = Effect.fnUntraced(function* (parts: Parts, before: MonitorEntry, after: MonitorEntry) {
@@ -177,18 +196,8 @@ const switchWarnings = Effect.fnUntraced(function* (parts: Parts, before: Monito
   return [`monitor "${id}" was disabled, and has missed the payments of that time. To get them, run ${backfill}${hint}`]
 })
 
-interface Options {
-  /** Set if the caller has said whether its change of lists counts after the head. Removed addresses are then its choice. */
-  readonly setsAfterHead?: boolean
-}
-
 /** Says how a change puts payments at risk, both by itself and by its definitions. Call it before the change is stored. */
-export const risksOfChange = Effect.fnUntraced(function* (
-  parts: Parts,
-  set: CheckedSet,
-  deleted: Deleted,
-  { setsAfterHead = false }: Options = {},
-) {
+export const risksOfChange = Effect.fnUntraced(function* (parts: Parts, set: CheckedSet, deleted: Deleted) {
   const edited = new Map(set.monitors.map((entry) => [idOf(entry), entry]))
   /** A monitor after the change, if it keeps running on its network. A move to another has its own warnings. */
   const versionAfter = (before: MonitorEntry) => {
@@ -216,13 +225,16 @@ export const risksOfChange = Effect.fnUntraced(function* (
     )
     losses.push(...pruned.flatMap((monitor) => lossesByPruning(parts, monitor, remaining)))
   }
-  const harmful = losses.filter(
-    ({ monitor, kind }) => kind === "token" || (!setsAfterHead && networkWaits(parts, monitor)),
-  )
+  const harmful = losses.filter(({ monitor, kind }) => kind === "token" || networkWaits(parts, monitor))
   const groups = Map.groupBy(harmful, ({ monitor, kind, list, values }) =>
     JSON.stringify([networkOf(parts, monitor).id, kind, list, values.length, values.slice(0, MAX_SHOWN)]),
   )
-  for (const group of groups.values()) texts.push(yield* lossText(parts, group))
+  for (const group of groups.values()) {
+    const { monitor, kind } = group[0]!
+    const from = yield* firstUnreadBlock(parts, networkOf(parts, monitor).id)
+    // A limit that is tuned before the network has read anything is part of the setup.
+    if (from !== null || kind !== "limit") texts.push(lossText(parts, group, from))
+  }
   const ofLosses = texts.map((text): PaymentRisk => ({ level: "Warn", text }))
   return [...ofLosses, ...paymentRisks(parts, set, deleted)]
 })

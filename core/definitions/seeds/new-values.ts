@@ -9,7 +9,7 @@ import { checkSeeds } from "./check.ts"
 import type { Seed } from "./read.ts"
 
 /** The hash of a list that has only a part of its seed. It equals no seed's, so any version of its file is applied next. */
-const INCOMPLETE = "incomplete"
+export const INCOMPLETE = "incomplete"
 
 /** The words of a text that may be values of a list. */
 const wordsOf = (text: string): ReadonlySet<string> => new Set(text.split(/[\s"'[\]{}(),:\\]+/))

@@ -10,7 +10,7 @@ import type { PaymentFilter, PaymentScope } from "../../plugin/contract/source.t
 import type { Plugins } from "../../plugin/registry.ts"
 import { outlinePredicate } from "../../rules/predicate/outline.ts"
 import type { MonitorEntry } from "../catalog/monitor-table.ts"
-import { decodedConfigOf, pluginOfNetwork } from "../catalog/network-plugin.ts"
+import { paymentScopeOn, pluginOfNetwork } from "../catalog/network-plugin.ts"
 
 /** An address that equals no literal of a predicate. It stands for any address that the user has not thought of. */
 const STRANGER = "a stranger's address"
@@ -30,9 +30,7 @@ export const paymentScopeOf = (
   { active }: MonitorEntry,
 ): PaymentScope | undefined => {
   const plugin = plugins.source(network.module)
-  if (plugin?.paymentScopeOf === undefined || Result.isFailure(active)) return undefined
-  const config = decodedConfigOf(plugin, network)
-  return Result.isSuccess(config) ? plugin.paymentScopeOf(active.success.selector, config.success) : undefined
+  return plugin && Result.isSuccess(active) ? paymentScopeOn(plugin, network, active.success.selector) : undefined
 }
 
 export const addressFormatOf = (plugins: Plugins["Service"], network: NetworkDefinition): AddressFormat | undefined =>

@@ -3,6 +3,22 @@ import type { ListEntry } from "../../storage/operations/lists.ts"
 import { Column } from "./column.ts"
 import { ValueTable } from "./value-table.ts"
 
+/** Where a network and its chain stood at each entry of the lists' log. */
+export interface Heads {
+  /** Whether the network has a mark of the entry. A list's first values have none, and count from the beginning. */
+  readonly has: (seq: number) => boolean
+  readonly addsFrom: (seq: number) => number
+  readonly removesFrom: (seq: number) => number
+  /** The last primary that was certainly mined before the entry, or -1. */
+  readonly minHead: (seq: number) => number
+  /** The last primary that may have been mined before it. Infinity until that is known, and -1 if it records no head. */
+  readonly maxHead: (seq: number) => number
+  /** Whether it has `since`, and so asks for blocks from before it. */
+  readonly isBackdated: (seq: number) => boolean
+  /** The highest `maxHead` of all entries. No rule concerns a later primary. */
+  readonly lastHead: number
+}
+
 /** The first primary in which each entry of the log counts. */
 export interface Timeline {
   readonly addsFrom: (seq: number) => number
@@ -10,6 +26,10 @@ export interface Timeline {
   readonly removesFrom: (seq: number, primary: number) => number
   /** The timeline for a list whose members a predicate only excludes, if that differs. */
   readonly ofExclusions?: Timeline | undefined
+  /** Set if the recipients and senders of payment monitors follow the rules of mined-blocks.ts. */
+  readonly heads?: Heads
+  /** Set if a value that has moved also counts for its new list in the blocks that its old list keeps. */
+  readonly ignoresOldLists?: boolean
 }
 
 /** The timeline in which every change counts in all primaries, so that the members are the current ones. */
@@ -41,13 +61,15 @@ export class List {
     for (const value of valuesOf(lines)) {
       const index = this.values.add(value)
       const newest = this.#newest.get(index)
+      if (kind === "seed" || kind === "unseed") this.#seeded.set(index, Number(adds))
+      // A seed that names a member adds nothing. Otherwise a value that has moved here would count in earlier blocks too.
+      if (kind === "seed" && newest > 0) continue
       this.count += Number(adds) - Number(newest > 0)
       if (newest !== 0 && newest !== seq) this.#earlier.set(index, this.history(index))
       this.#newest.set(index, adds ? seq : -seq)
       if (!adds) this.lastRemoval = seq
       if (newest === 0) this.lastNewValue = seq
       this.#pages[Math.floor(index / PAGE)] = seq
-      if (kind === "seed" || kind === "unseed") this.#seeded.set(index, Number(adds))
     }
     this.revision = seq
   }

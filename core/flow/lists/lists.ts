@@ -1,4 +1,5 @@
 import { Effect, Semaphore } from "effect"
+import { Signal } from "../../base/signal.ts"
 import type { StorageError } from "../../storage/error.ts"
 import { type Owner, Storage } from "../../storage/storage.ts"
 import { List } from "./list.ts"
@@ -20,6 +21,18 @@ export class Lists {
   readonly #lock = Semaphore.makeUnsafe(1)
   /** The last entry that was applied. */
   #seq = 0
+  /** Notified when a network of this process has found the heads of some entries. */
+  readonly headsFound = new Signal()
+  /** The ids of the lists whose members are the recipients of a network's enabled payment monitors. */
+  readonly recipientsOn: (network: string) => Iterable<string>
+
+  constructor(recipientsOn: Lists["recipientsOn"] = () => []) {
+    this.recipientsOn = recipientsOn
+  }
+
+  get seq(): number {
+    return this.#seq
+  }
 
   /**
    * Returns a list, or an empty one if it does not exist. A monitor that another process has deleted together with its

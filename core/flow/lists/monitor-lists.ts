@@ -1,10 +1,13 @@
 import type { Fields, FieldValue } from "../../model/fields.ts"
 import { type ListScope, type ListUse, normalValue } from "../../model/lists.ts"
 import type { Problem } from "../../model/problem.ts"
-import type { ListViews } from "../../plugin/contract/lists.ts"
+import type { ListView, ListViews } from "../../plugin/contract/lists.ts"
+import type { PaymentFilter } from "../../plugin/contract/source.ts"
 import { type List, PRESENT, type Timeline } from "./list.ts"
 import type { Lists } from "./lists.ts"
+import { MinedBlock } from "./mined-blocks.ts"
 import type { NetworkMarks } from "./network-marks.ts"
+import { type Parties, partiesOf } from "./parties.ts"
 import { firstMisfit, someValue, viewOf } from "./view.ts"
 
 export const misfitProblem = ({ list, path, span }: ListUse, value: string, expected: string): Problem => ({
@@ -12,6 +15,12 @@ export const misfitProblem = ({ list, path, span }: ListUse, value: string, expe
   message: `list "${list}" holds '${value}'; expected ${expected}. Remove it first`,
   ...span,
 })
+
+/** The rules for a primary, or null if it was mined after all changes that record a head. */
+const minedBlockAt = (primary: number, timeline: Timeline): MinedBlock | null => {
+  const { heads } = timeline
+  return heads === undefined || primary > heads.lastHead ? null : new MinedBlock(primary, timeline, heads)
+}
 
 /** Connects one compiled monitor to the lists that it uses. */
 export class MonitorLists implements ListScope {
@@ -22,6 +31,10 @@ export class MonitorLists implements ListScope {
   searching: string | null = null
   /** The marks of the monitor's network, or null if the monitor does not run on one. */
   readonly marks: NetworkMarks | null
+  /** The lists in which a payment monitor has recipients or senders. */
+  readonly parties = new Map<string, Parties>()
+  /** Set for a payment monitor. */
+  #payments: { readonly network: string; readonly filters: ReadonlyArray<PaymentFilter> } | null = null
   readonly #lists: Lists
   #timeline: Timeline
   readonly #fields: Array<(fields: Fields) => boolean> = []
@@ -51,11 +64,36 @@ export class MonitorLists implements ListScope {
     this.#timeline = this.#current = this.marks?.early ?? PRESENT
   }
 
+  /** Makes the monitor's recipients and senders follow the rules of mined-blocks.ts. Call it before the first use. */
+  countPayments(network: string, filters: ReadonlyArray<PaymentFilter>): void {
+    this.#payments = { network, filters }
+  }
+
+  /** Finds a text in the other lists of recipients of the monitor's network. */
+  #elsewhere({ list: id, encode }: ListUse, text: string) {
+    const found: Array<readonly [List, number]> = []
+    for (const other of this.#lists.recipientsOn(this.#payments!.network)) {
+      if (other === id) continue
+      const list = this.#lists.get(other)
+      someValue(list, text, encode, (index) => {
+        if (index !== -1) found.push([list, index])
+        return false
+      })
+    }
+    return found
+  }
+
   readonly use = (use: ListUse) => {
+    const parties = this.#payments === null ? undefined : partiesOf(use, this.#payments.filters)
+    if (parties !== undefined && this.parties.get(use.list) !== "recipients") this.parties.set(use.list, parties)
     const has = (text: string) => {
       const list = this.#lists.get(use.list)
       const timeline = (use.onlyExcludes && this.#current.ofExclusions) || this.#current
-      return someValue(list, text, use.encode, (index) => list.isMemberAt(index, this.#primary, timeline))
+      return someValue(list, text, use.encode, (index) => {
+        const mined = parties !== undefined && index !== -1 && minedBlockAt(this.#primary, timeline)
+        if (!mined) return list.isMemberAt(index, this.#primary, timeline)
+        return mined.counts(list, index, parties === "recipients" ? this.#elsewhere(use, text) : [])
+      })
     }
     const isMember = (fields: Fields, path: ReadonlyArray<string>) => {
       const value = path.reduce<FieldValue>((inner, name) => (inner as Fields | null)?.[name] ?? null, fields)
@@ -72,7 +110,21 @@ export class MonitorLists implements ListScope {
     return has
   }
 
-  readonly views: ListViews = ({ list, encode }) => viewOf(() => this.#lists.get(list), this.#timeline, encode)
+  readonly views: ListViews = (use) => this.viewOf(use)
+
+  /**
+   * A list as the source sees it. A value that moves may be in both of its lists there, and `selects` decides.
+   * @param only limits it to the values with these indexes
+   */
+  viewOf({ list: id, encode }: Parameters<ListViews>[0], only?: ReadonlySet<number> | null): ListView {
+    const timeline = this.#timeline
+    const hasParties = this.parties.has(id)
+    const counts = (list: List, index: number, primary: number) => {
+      const mined = hasParties && index !== -1 && minedBlockAt(primary, timeline)
+      return mined ? mined.counts(list, index, []) : list.isMemberAt(index, primary, timeline)
+    }
+    return viewOf(() => this.#lists.get(id), counts, encode, only)
+  }
 
   /**
    * Whether the lists of the selector hold an event; it may have been read before a removal. Call it before the

@@ -1,7 +1,7 @@
 import { Latch } from "effect"
-import { isFixed, type ListMark } from "../../storage/operations/lists.ts"
+import { isFixed, type ListHeads, type ListMark } from "../../storage/operations/lists.ts"
 import { Column } from "./column.ts"
-import type { Timeline } from "./list.ts"
+import { type Heads, PRESENT, type Timeline } from "./list.ts"
 
 /** An entry of the log that some batches may have been read without, so that their primaries must be read again. */
 export interface OpenMark {
@@ -29,8 +29,17 @@ export interface PastMark {
   hasFailed: boolean
 }
 
+/** An entry whose head the network's owner must still find. */
+export interface HeadlessMark {
+  readonly seq: number
+  readonly list: string
+  readonly changedAt: number
+  /** The first primary that was not committed at the time. */
+  readonly unreadFrom: number
+}
+
 /** Where the entries of all lists count on one network, and what the network must still read for them. */
-export class NetworkMarks implements Timeline {
+export class NetworkMarks implements Timeline, Heads {
   /** The ownership for which the marks were loaded; null if they never were. Only owners need them. */
   epoch: number | null = null
   /** The newest entry with a mark. */
@@ -38,21 +47,39 @@ export class NetworkMarks implements Timeline {
   /** The open marks by `seq`, in the order of the log. */
   readonly open = new Map<number, OpenMark>()
   readonly past = new Map<number, PastMark>()
-  /** Opened when there may be something to do for `open` or `past`. */
-  readonly due = { open: Latch.makeUnsafe(false), past: Latch.makeUnsafe(false) }
+  readonly headless = new Map<number, HeadlessMark>()
+  /** Opened when there may be something to do for `open`, `past` or `headless`. */
+  readonly due = { open: Latch.makeUnsafe(false), past: Latch.makeUnsafe(false), heads: Latch.makeUnsafe(false) }
   /** The entries that count after a head, each with its list. */
   readonly #fixed = new Map<number, string>()
   readonly #isKnown = new Column(Uint8Array)
   readonly #addsFrom = new Column(Float64Array)
   readonly #removesFrom = new Column(Float64Array)
+  /** The heads plus one, so that an entry without any has -1. */
+  readonly #afterMinHead = new Column(Float64Array)
+  readonly #afterMaxHead = new Column(Float64Array)
+  readonly #backdated = new Set<number>()
+  #lastKnownHead = -1
 
   readonly addsFrom = (seq: number): number => this.#addsFrom.get(seq)
   readonly removesFrom = (seq: number): number => this.#removesFrom.get(seq)
+  readonly minHead = (seq: number): number => this.#afterMinHead.get(seq) - 1
+  readonly maxHead = (seq: number): number => (this.headless.has(seq) ? Infinity : this.#afterMaxHead.get(seq) - 1)
+  readonly isBackdated = (seq: number): boolean => this.#backdated.has(seq)
+  readonly heads: Heads = this
+
+  get lastHead(): number {
+    return this.headless.size > 0 ? Infinity : this.#lastKnownHead
+  }
+
+  /** The timeline of the current members, except that removed recipients and senders keep the blocks that were unread. */
+  readonly present: Timeline = { ...PRESENT, heads: this, ignoresOldLists: true }
 
   /** The timeline without the past that is not read yet. */
   readonly read: Timeline = {
     addsFrom: (seq) => this.past.get(seq)?.readFrom ?? this.addsFrom(seq),
     removesFrom: this.removesFrom,
+    heads: this,
   }
 
   /** The timeline in which a value that was added after the head counts from where the network was at the time. */
@@ -68,6 +95,7 @@ export class NetworkMarks implements Timeline {
   readonly #untilRemoved: Timeline = {
     addsFrom: (seq) => (this.#fixed.has(seq) ? this.addsFrom(seq) : -Infinity),
     removesFrom: this.removesFrom,
+    heads: this,
   }
 
   /** The timeline in which only changes after the head have a boundary, so that a removal by mistake hides nothing. */
@@ -88,6 +116,8 @@ export class NetworkMarks implements Timeline {
       addsFrom: this.#untilRemoved.addsFrom,
       removesFrom: (seq, primary) => (this.#fixed.has(seq) || primary >= firstLive ? this.removesFrom(seq) : -Infinity),
       ofExclusions: hasPayments ? this.#untilRemoved : undefined,
+      heads: this,
+      ignoresOldLists: true,
     }
   }
 
@@ -96,7 +126,7 @@ export class NetworkMarks implements Timeline {
   }
 
   add(mark: ListMark): void {
-    const { seq, list, addsFrom, removesFrom, since, isOpen } = mark
+    const { seq, list, addsFrom, removesFrom, since, isOpen, changedAt, minHead, maxHead } = mark
     this.#addsFrom.set(seq, addsFrom)
     this.#removesFrom.set(seq, removesFrom)
     this.#isKnown.set(seq, 1)
@@ -105,6 +135,13 @@ export class NetworkMarks implements Timeline {
     // Only `removesFrom` still tells where the change was made.
     const from = isFixed(mark) ? Math.max(0, removesFrom) : Math.max(addsFrom, removesFrom - 1)
     if (isOpen) this.open.set(seq, { seq, list, from, next: from })
+    if (mark.isBackdated) this.#backdated.add(seq)
+    if (minHead !== null && maxHead !== null) this.setHeads([{ seq, minHead, maxHead }])
+    else if (changedAt !== null) {
+      const unreadFrom = Math.min(addsFrom, removesFrom)
+      this.headless.set(seq, { seq, list, changedAt, unreadFrom })
+      this.due.heads.openUnsafe()
+    }
     if (since !== null) {
       const mayHaveMatches = this.epoch === null // of an earlier owner
       this.past.set(seq, {
@@ -122,7 +159,19 @@ export class NetworkMarks implements Timeline {
     this.due.open.openUnsafe()
   }
 
+  setHeads(heads: ReadonlyArray<ListHeads>): void {
+    for (const { seq, minHead, maxHead } of heads) {
+      this.#afterMinHead.set(seq, minHead + 1)
+      this.#afterMaxHead.set(seq, maxHead + 1)
+      this.#lastKnownHead = Math.max(this.#lastKnownHead, maxHead)
+      this.headless.delete(seq)
+    }
+  }
+
   reset(): void {
+    this.headless.clear()
+    this.#backdated.clear()
+    this.#lastKnownHead = -1
     this.epoch = null
     this.open.clear()
     this.past.clear()
@@ -131,6 +180,8 @@ export class NetworkMarks implements Timeline {
       this.#isKnown.set(this.revision, 0)
       this.#addsFrom.set(this.revision, 0)
       this.#removesFrom.set(this.revision, 0)
+      this.#afterMinHead.set(this.revision, 0)
+      this.#afterMaxHead.set(this.revision, 0)
     }
   }
 

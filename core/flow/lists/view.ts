@@ -1,7 +1,7 @@
 import { checked } from "../../plugin/guard/shape.ts"
 import { maybeIdentifier } from "../../plugin/guard/source-shapes.ts"
 import type { ListUse, ListView } from "../../plugin/contract/lists.ts"
-import type { List, Timeline } from "./list.ts"
+import type { List } from "./list.ts"
 
 type Encode = NonNullable<ListUse["encode"]>
 type Check = NonNullable<ListUse["check"]>
@@ -55,16 +55,16 @@ export const firstMisfit = (list: List, check: Check): string | undefined => {
 export const someValue = (list: List, text: string, encode: Encode | undefined, test: (index: number) => boolean) =>
   test(list.values.indexOf(text)) || (encode !== undefined && (aliasesOf(list, encode).get(text)?.some(test) ?? false))
 
-/** Returns the `ListView` of a list in a timeline. `only` limits it to the values with these indexes. */
+/** Returns the `ListView` of a list. `only` limits it to the values with these indexes. */
 export const viewOf = (
   list: () => List,
-  timeline: Timeline,
+  counts: (list: List, index: number, primary: number) => boolean,
   encode: Encode | undefined,
   only: ReadonlySet<number> | null = null,
 ): ListView => {
   const indexes = () => (only === null ? Array.from({ length: list().values.size }, (_, i) => i) : [...only])
   const isMemberAt = (primary: number) => (index: number) =>
-    (only?.has(index) ?? true) && list().isMemberAt(index, primary, timeline)
+    (only?.has(index) ?? true) && counts(list(), index, primary)
   return {
     has: (text, primary) => someValue(list(), text, encode, isMemberAt(primary)),
     members: (primary) =>

@@ -107,9 +107,11 @@ export const explainEvent = Effect.fnUntraced(function* (
     if (hasDeparted(evaluated.fields)) return Effect.succeed({ verdict: "NOT_SELECTED", text: DEPARTED })
     if (isMiss(evaluated)) {
       const usesList = compiled.lists?.uses.some(({ path }) => path === "predicate")
+      const keepsMined = source.cursor.primary <= (compiled.lists?.timeline.heads?.lastHead ?? -1)
       const text = sentences(
         `The predicate is false: ${comparisonsText(monitor, evaluated)}.`,
         usesList && "Lists count as they are now.",
+        usesList && keepsMined && "A removed recipient or sender still counts in the blocks that were unread then.",
       )
       return Effect.succeed({ verdict: "PREDICATE_FALSE", text })
     }

@@ -26,6 +26,11 @@ const isHit = ({ compiled: { lists, predicate } }: Explained, fields: Fields, pr
   }
 }
 
+const MOVED: Unseen = {
+  reason: "its recipient has since moved here from the list of another payment monitor, which keeps this block",
+  advice: "A backfill would credit it to both.",
+}
+
 const joinedLater = (monitor: Explained, mark: ListMark, primary: number): Unseen => {
   const reason = `its value joined list "${mark.list}" later, and counts only from block ${mark.addsFrom}`
   if (monitor.compiled.samples) return { reason }
@@ -40,7 +45,9 @@ const joinedLater = (monitor: Explained, mark: ListMark, primary: number): Unsee
  */
 export const whyUnlisted = Effect.fnUntraced(function* (monitor: Explained, fields: Fields, primary: number) {
   const { definition, compiled } = monitor
-  if (compiled.lists === undefined || !isHit(monitor, fields, primary, PRESENT)) return null
+  if (compiled.lists === undefined || !isHit(monitor, fields, primary, compiled.lists.timeline)) return null
+  const { heads } = compiled.lists.timeline
+  if (heads !== undefined && !isHit(monitor, fields, primary, { ...PRESENT, heads })) return MOVED
   const storage = yield* Storage
   const marks = new NetworkMarks()
   const { addsFrom, removesFrom } = compiled.gate?.gate.type === "absence" ? marks.early : marks
@@ -49,6 +56,7 @@ export const whyUnlisted = Effect.fnUntraced(function* (monitor: Explained, fiel
   const noting: Timeline = {
     addsFrom: (seq) => (additions.add(seq), addsFrom(seq)),
     removesFrom: (seq) => (removals.add(seq), removesFrom(seq, primary)),
+    ...(heads && { heads }),
   }
   const read = new Map<number, ListMark | undefined>()
   // Each mark that is read can lead to an earlier entry of the value, or to another list.

@@ -157,3 +157,12 @@ export const presence = (compiler: Compiler, call: Node, args: ReadonlyArray<Nod
   const { code } = lookup(compiler, path, scope)
   return { type: BOOL, code: (fields) => code(fields) !== null }
 }
+
+/** The path that a node reads, or null if it is no field. */
+export const pathOf = (node: Node): string | null => {
+  if (node.op === "id") return node.args
+  const selected = selection(node)
+  if (selected === null) return null
+  const base = pathOf(selected.base)
+  return base === null ? null : `${base}.${selected.key}`
+}

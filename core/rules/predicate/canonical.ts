@@ -1,6 +1,7 @@
 /* Reduces an expression to what it computes, so that two spellings of it can be compared. */
 import { type EventShape, fieldTypeAt } from "../../model/fields.ts"
-import { isNode, pathOf } from "./outline.ts"
+import { pathOf } from "./access.ts"
+import { isNode } from "./outline.ts"
 import { type Node, parse } from "./syntax.ts"
 
 const LOGICAL: ReadonlySet<string> = new Set(["&&", "||", "!_", "?:"])

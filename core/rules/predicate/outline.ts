@@ -1,6 +1,6 @@
 /* Reads from a predicate's syntax which fields it looks at, for warnings. Unlike a search of its text, it skips comments. */
 import { Predicate } from "effect"
-import { selection } from "./access.ts"
+import { pathOf } from "./access.ts"
 import { isSharedList, onlyExcludes } from "./shared-lists.ts"
 import { type Node, parse } from "./syntax.ts"
 
@@ -12,12 +12,18 @@ export interface PredicateOutline {
   /** Its string literals. */
   readonly strings: ReadonlyArray<string>
   /** The comparisons other than those with 0, each with its text without spaces and the fields that it reads. */
-  readonly comparisons: ReadonlyArray<{ readonly text: string; readonly fields: ReadonlySet<string> }>
+  readonly comparisons: ReadonlyArray<{
+    readonly text: string
+    readonly fields: ReadonlySet<string>
+    /** Whether it tests an order, as a minimum does. */
+    readonly isLimit: boolean
+  }>
   /** The tests such as `args.to in list('customers')` that let events pass. Those that only exclude are left out. */
   readonly allowLists: ReadonlyArray<{ readonly field: string; readonly list: string }>
 }
 
-const COMPARISONS: ReadonlySet<string> = new Set(["==", "!=", "<", "<=", ">", ">=", "in"])
+const LIMITS: ReadonlySet<string> = new Set(["<", "<=", ">", ">="])
+const COMPARISONS: ReadonlySet<string> = new Set(["==", "!=", "in", ...LIMITS])
 
 export const isNode = (value: unknown): value is Node => Predicate.hasProperty(value, "op")
 
@@ -31,15 +37,6 @@ const nodesIn = (root: Node): ReadonlyArray<Node> => {
   const nodes = [root]
   for (const node of nodes) nodes.push(...operandsOf(node))
   return nodes
-}
-
-/** The path that a node reads, or null if it is no field. */
-export const pathOf = (node: Node): string | null => {
-  if (node.op === "id") return node.args
-  const selected = selection(node)
-  if (selected === null) return null
-  const base = pathOf(selected.base)
-  return base === null ? null : `${base}.${selected.key}`
 }
 
 const fieldsIn = (root: Node): ReadonlySet<string> => new Set(nodesIn(root).flatMap((node) => pathOf(node) ?? []))
@@ -80,6 +77,7 @@ export const outlinePredicate = (source: string | null): PredicateOutline => {
     comparisons: comparisons.map((node) => ({
       text: source.slice(node.start, node.end).replaceAll(/\s/g, ""),
       fields: fieldsIn(node),
+      isLimit: LIMITS.has(node.op),
     })),
     allowLists: nodes.flatMap((node) => allowListOf(root, node)),
   }

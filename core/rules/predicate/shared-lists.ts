@@ -1,6 +1,7 @@
 import { addressListFormat } from "../../model/address-list.ts"
 import type { AddressFormat } from "../../model/fields.ts"
 import { type ListUse, normalValue } from "../../model/lists.ts"
+import { pathOf } from "./access.ts"
 import type { Compiler, Expression, Scope } from "./expression.ts"
 import { NOT_KNOWN } from "./failure.ts"
 import { excerpt, type Node, type NodeOf } from "./syntax.ts"
@@ -58,6 +59,9 @@ export const onlyExcludes = (root: Node, condition: Node): boolean => {
   return false
 }
 
+const isVariable = (name: string, scope: Scope): boolean =>
+  scope !== null && (scope.name === name || isVariable(name, scope.outer))
+
 /** Compiles `value in list("id")`. */
 export const inSharedList = (compiler: Compiler, node: NodeOf<"in">, scope: Scope): Expression => {
   const [left, call] = node.args
@@ -71,11 +75,13 @@ export const inSharedList = (compiler: Compiler, node: NodeOf<"in">, scope: Scop
       `a list holds addresses, strings, bytes or ints; ${excerpt(left)} is ${aTypeNamed(type)}`,
     )
   }
+  const operand = pathOf(left)?.replace(/^\w+/, (root) => (isVariable(root, scope) ? "*" : root))
   const has = compiler.shape.listScope?.use({
     list: id.args,
     path: "predicate",
     span: { start: id.start, end: id.end },
     ...(onlyExcludes(compiler.root, node) && { onlyExcludes: true }),
+    ...(operand !== undefined && { operand }),
     ...format,
   })
   return {

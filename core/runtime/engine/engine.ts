@@ -43,6 +43,7 @@ import { makeSecondarySources, type SecondarySources } from "../network/secondar
 import { makeSupervisor, type Supervisor } from "../network/supervisor.ts"
 import { makeSupervisors, type Supervisors } from "../network/supervisors.ts"
 import { type EngineParts, failedSinks, retry } from "./apply.ts"
+import { untilListHeadsFound } from "./list-heads.ts"
 import { put } from "./puts.ts"
 import { PaymentRiskLog } from "./risk-log.ts"
 import { AUDIT_RETENTION_MS, type EngineSettings } from "./settings.ts"
@@ -116,7 +117,8 @@ export class Engine extends Context.Service<
     readonly supervisor: (network: string) => Effect.Effect<Supervisor, Conflict>
     /** Like `supervisor`, but first waits for a network that is starting. Use it for an operator's command. */
     readonly claimed: Supervisors["claimed"]
-    readonly untilStartsFixed: Supervisors["untilStartsFixed"]
+    /** Waits briefly until new networks have fixed their starts, and changes of lists their heads. */
+    readonly untilBoundariesFixed: Effect.Effect<void>
     /** Stops all replays before the process shuts down. */
     readonly endReplays: Effect.Effect<void>
     /** Starts the networks; until then changes are stored and nothing runs. */
@@ -269,7 +271,7 @@ const makeEngine = Effect.fnUntraced(function* (settings: EngineSettings, public
     rewind: (id, what) => Effect.flatMap(supervisors.claimed(id), (supervisor) => supervisor.rewind(what)),
     supervisor: supervisors.running,
     claimed: supervisors.claimed,
-    untilStartsFixed: supervisors.untilStartsFixed,
+    untilBoundariesFixed: Effect.andThen(supervisors.untilStartsFixed, untilListHeadsFound(parts)),
     endReplays: supervisors.endReplays,
     start: Effect.andThen(riskLog.logStart(parts), supervisors.start),
   })

@@ -74,7 +74,7 @@ export const put = Effect.fnUntraced(function* <E>(
   const arrivals = findArrivals(parts, given, deleted)
   const take = Effect.fnUntraced(function* (closed: ReadonlyArray<string>) {
     const moves = yield* judgeMoves(parts, set, deleted, arrivals)
-    const risks = yield* risksOfChange(parts, set, deleted)
+    const risks = yield* risksOfChange({ ...parts, activity: (id) => supervisors.get(id)?.activity() }, set, deleted)
     yield* writer.commit({
       ...(deletes && deletionsOf(deleted)),
       putNetworks: set.networks,

@@ -26,7 +26,7 @@ export interface ListSummary {
   readonly id: string
   readonly count: number
   readonly revision: string
-  /** Only in the result of a change: which payments its removals can lose, and how to get them. */
+  /** Only in the result of a change: which waiting payments a removed token loses, and how to get them. */
   readonly warning?: string
   readonly contains: (value: string) => boolean
   /** The members in the order in which they were first added; null if the list never had the value `after`. */
@@ -41,8 +41,8 @@ const ListEdit = Schema.Struct({
     Schema.Date.check(Schema.makeFilter((date) => date.getTime() >= 0 || "expected a time after 1970")),
   ),
   /**
-   * The whole change counts after each network's current head, and so not for blocks that wait for confirmations. Without
-   * this key, removing an address of a payment monitor causes a warning if its network waits.
+   * With true, the whole change counts only after each network's current head. With false, it counts in all unread blocks.
+   * The default is like false, except that a payment monitor's removed recipients and senders keep the blocks already mined.
    */
   afterHead: Schema.optional(Schema.Boolean),
   /** A list that the removed values join in the same block. It needs `afterHead`. */
@@ -125,11 +125,9 @@ export const makeListCommands = Effect.fnUntraced(function* (
   })
 
   /** Stores changes in one transaction, and returns the list of the first. */
-  const store = Effect.fnUntraced(function* (changes: ReadonlyArray<ListChange>, edit?: ListEdit) {
+  const store = Effect.fnUntraced(function* (changes: ReadonlyArray<ListChange>) {
     const { id } = changes[0]!
-    const risks = yield* risksOfChange({ ...engine, storage }, { ...EMPTY_SET, lists: changes }, NOTHING_DELETED, {
-      setsAfterHead: edit?.afterHead !== undefined,
-    })
+    const risks = yield* risksOfChange({ ...engine, storage }, { ...EMPTY_SET, lists: changes }, NOTHING_DELETED)
     if (changes.some(hasEffect)) yield* engine.changeLists({ lists: changes })
     yield* logPaymentRisks(risks)
     const list = all.get(id) ?? (yield* new Conflict({ reason: `another process has just deleted list "${id}"` }))
@@ -162,7 +160,7 @@ export const makeListCommands = Effect.fnUntraced(function* (
     if (Result.isFailure(decoded)) return yield* refuse(...decoded.failure)
     const contradiction = contradictionOf(id, decoded.success)
     if (contradiction !== null) return yield* refuse(contradiction)
-    const { add = [], remove = [], since, moveTo } = decoded.success
+    const { add = [], remove = [], since, afterHead, moveTo } = decoded.success
     const target = moveTo === undefined ? undefined : { id: moveTo, list: yield* known(moveTo) }
     const usersOf = usersAmong(catalog.monitors.values())
     const rulesOf = (id: string) => ({
@@ -188,6 +186,7 @@ export const makeListCommands = Effect.fnUntraced(function* (
       remove: removed.filter((value) => list.has(value)),
       ...(since === undefined ? {} : { since: since.getTime() }),
       networks: [...new Set([...usersOf(id).networks, ...usersOf(moveTo ?? id).networks])],
+      ...(afterHead === undefined && { recordsHeadOn: usersOf(id).recordsHeadOn }),
       isNew: false,
       isSeed: false,
     }
@@ -216,7 +215,7 @@ export const makeListCommands = Effect.fnUntraced(function* (
     return yield* engine.exclusively(
       Effect.gen(function* () {
         const changes = (yield* changesOf(id, edit)).map((change) => ({ ...change, heads }))
-        if (networksOf(changes).isSubsetOf(asked)) return yield* store(changes, edit)
+        if (networksOf(changes).isSubsetOf(asked)) return yield* store(changes)
         return yield* new Conflict({
           reason: `list "${id}" or its monitors changed while the head was read; try again`,
         })
@@ -226,7 +225,7 @@ export const makeListCommands = Effect.fnUntraced(function* (
 
   const changeList = Effect.fn("Resources.changeList")(function* (id: string, edit: ListEdit) {
     if (edit?.afterHead === true) return yield* changeAfterHead(id, edit)
-    return yield* engine.exclusively(Effect.flatMap(changesOf(id, edit), (changes) => store(changes, edit)))
+    return yield* engine.exclusively(Effect.flatMap(changesOf(id, edit), store))
   })
 
   const takeOver = ({ id }: ListSummary) => {
@@ -245,14 +244,17 @@ export const makeListCommands = Effect.fnUntraced(function* (
     yield* Effect.logInfo(`list ${id} is deleted on request`)
   })
 
-  // The caller hands out an address next, and a network without a start would begin after the payment.
-  const { untilStartsFixed } = engine
+  // The caller hands out an address next, and a network without a start would begin after the payment. A payment
+  // that is mined next must also count as later than this change.
+  const { untilBoundariesFixed } = engine
 
   return {
     lists: Effect.map(sync, () => [...all].map(([id, list]) => summaryOf(id, list))),
     putList: (input, options) =>
-      engine.exclusively(Effect.tap(putList(input, options?.ifRevision), takeOver)).pipe(Effect.tap(untilStartsFixed)),
-    changeList: (id, edit) => Effect.tap(changeList(id, edit), untilStartsFixed),
+      engine
+        .exclusively(Effect.tap(putList(input, options?.ifRevision), takeOver))
+        .pipe(Effect.tap(untilBoundariesFixed)),
+    changeList: (id, edit) => Effect.tap(changeList(id, edit), untilBoundariesFixed),
     deleteList: (id) => engine.exclusively(deleteList(id)),
   }
 })

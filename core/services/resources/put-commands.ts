@@ -193,7 +193,7 @@ export const makePutCommands = Effect.fnUntraced(function* (
           return { ...checked, warnings: [...dropped, ...moved, ...risks.map(({ text }) => text)] } satisfies Saved
         }),
       )
-      .pipe(Effect.tap(options.validateOnly === true ? Effect.void : engine.untilStartsFixed))
+      .pipe(Effect.tap(options.validateOnly === true ? Effect.void : engine.untilBoundariesFixed))
 
   const put = <View>(kind: DefinedKind, viewOf: (saved: Saved) => Effect.Effect<View>) =>
     Effect.fn(`Resources.put${Strings.capitalize(kind)}`)(function* (input: unknown, options: PutOptions = {}) {

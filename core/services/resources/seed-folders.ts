@@ -86,7 +86,7 @@ export const makeSeedFolderCommands = Effect.gen(function* () {
         return plan
       }),
     )
-    if (options.dryRun !== true) yield* engine.untilStartsFixed
+    if (options.dryRun !== true) yield* engine.untilBoundariesFixed
     return applied
   })
 

@@ -23,11 +23,14 @@ import { Engine } from "../../runtime/engine/engine.ts"
 const MAX_RUNNING = 4
 
 /** Reads from the database when the changes of lists took effect on a network. Only its owner has that in memory. */
-const readTimeline = Effect.fnUntraced(function* (network: string, lists: NonNullable<BacktestOptions["lists"]>) {
+export const readMarks = Effect.fnUntraced(function* (network: string) {
   const marks = new NetworkMarks()
   for (const mark of yield* (yield* Storage).listMarks([network], 0, Number.MAX_SAFE_INTEGER)) marks.add(mark)
-  return lists === "then" ? marks : marks.ever
+  return marks
 })
+
+const readTimeline = (network: string, lists: NonNullable<BacktestOptions["lists"]>) =>
+  Effect.map(readMarks(network), (marks) => (lists === "then" ? marks : marks.ever))
 
 export const makeBacktests = Effect.fnUntraced(function* () {
   const engine = yield* Engine

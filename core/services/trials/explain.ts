@@ -1,4 +1,4 @@
-import { Effect, Semaphore } from "effect"
+import { Effect, Result, Semaphore } from "effect"
 import { pastedId } from "../../base/explorer-link.ts"
 import { unobserved } from "../../history/backtest/run.ts"
 import { NotFound, type Refused } from "../../definitions/error.ts"
@@ -7,7 +7,7 @@ import { type Explanation, refuse } from "../../history/explain/explanation.ts"
 import { SourceUnavailable } from "../../plugin/contract/error.ts"
 import type { Subject } from "../../plugin/contract/locate.ts"
 import { Storage } from "../../storage/storage.ts"
-import type { Backtests } from "./backtests.ts"
+import { type Backtests, readMarks } from "./backtests.ts"
 import { Engine } from "../../runtime/engine/engine.ts"
 import { sinkConditions, sinkState } from "../resources/views-of.ts"
 
@@ -54,10 +54,13 @@ export const makeExplain = Effect.fnUntraced(function* ({ prepare }: Backtests) 
   const answer: Explain = Effect.fnUntraced(
     function* (id: string, request: ExplainRequest) {
       const subject = yield* subjectOf(request)
-      const definition = catalog.monitors.get(id)?.stored.definition
-      if (definition === undefined)
+      const entry = catalog.monitors.get(id)
+      if (entry === undefined)
         return yield* new NotFound({ resource: `monitor "${id}"`, known: [...catalog.monitors.keys()] })
-      const { monitors, source } = yield* prepare([definition], "explained")
+      const { definition } = entry.stored
+      const hasParties = Boolean(Result.getOrUndefined(entry.active)?.compiled.lists?.parties.size)
+      const marks = hasParties ? yield* readMarks(definition.network) : undefined
+      const { monitors, source } = yield* prepare([definition], "explained", marks?.present)
       const { explain } = yield* Effect.promise(() => import("../../history/explain/explain.ts"))
       const monitor = {
         ...monitors[0]!.active,

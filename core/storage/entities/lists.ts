@@ -23,5 +23,9 @@ export const ListMarkEntity = defineEntity({
     removesFrom: p.bigint("number").fieldName("removes_from"),
     since: p.bigint("number").nullable(),
     isOpen: p.integer().fieldName("is_open"),
+    isBackdated: p.integer().fieldName("is_backdated").default(0),
+    changedAt: p.bigint("number").fieldName("changed_at").nullable(),
+    minHead: p.bigint("number").fieldName("min_head").nullable(),
+    maxHead: p.bigint("number").fieldName("max_head").nullable(),
   },
 })

@@ -23,6 +23,7 @@ export const PipelineEntity = defineEntity({
     paused: p.integer().default(0),
     invalidations: p.bigint("number").default(0),
     deleted: p.integer().default(0),
+    caughtUp: p.integer().fieldName("caught_up").default(0),
   },
 })
 

@@ -1,7 +1,7 @@
 import { Array, Effect } from "effect"
 import { columnsOf, rowOf } from "../columns.ts"
 import { ListEntryEntity, ListMarkEntity } from "../entities/lists.ts"
-import { type Database, type Read, run, type Write } from "../queries.ts"
+import { all, type Database, type Read, run, type Write } from "../queries.ts"
 import type { Owner } from "../network-row.ts"
 import { amongJson, JOIN, sql } from "../sql.ts"
 
@@ -16,6 +16,8 @@ export interface ListChange {
   readonly since?: number
   /** By network: the head after which the whole change counts. Elsewhere, it counts from what is not committed. */
   readonly heads?: ReadonlyMap<string, number>
+  /** The networks that record their head at the change, because a payment monitor has recipients or senders in the list. */
+  readonly recordsHeadOn?: ReadonlyArray<string>
   /** The change fails with `StaleResources` unless this is the newest entry of the list. */
   readonly revision?: number
   readonly isNew: boolean
@@ -60,7 +62,24 @@ export interface ListMark {
   readonly since: number | null
   /** Whether primaries after the change may have been read without it. */
   readonly isOpen: boolean
+  /** Whether the change had a `since`, which is cleared once its past is read. */
+  readonly isBackdated: boolean
+  /** The time of the change in ms, if it records the chain's head. `maxHead` is null until that is found. */
+  readonly changedAt: number | null
+  readonly minHead: number | null
+  readonly maxHead: number | null
 }
+
+/** The bounds of the chain's head at an entry of the log. They are equal if the head is known exactly. */
+export interface ListHeads {
+  readonly seq: number
+  /** It is -1 if no block is known to be older. */
+  readonly minHead: number
+  readonly maxHead: number
+}
+
+/** How long the caller of a change waits for its head. */
+export const HEAD_WAIT_MS = 5000
 
 export const isFixed = ({ addsFrom, removesFrom }: ListMark): boolean => addsFrom > removesFrom
 
@@ -75,6 +94,9 @@ export interface ListOperations {
   readonly listMarks: (networks: ReadonlyArray<string>, after: number, upTo: number) => Read<ReadonlyArray<ListMark>>
   /** Closes the marks `from` to `to`, inclusive. */
   readonly closeListMarks: (owner: Owner, from: number, to: number) => Write<void>
+  readonly putListHeads: (owner: Owner, heads: ReadonlyArray<ListHeads>) => Write<void>
+  /** For each network that has an owner and is not paused: the time of the oldest of these entries that lacks its head. */
+  readonly headlessSince: (networks: ReadonlyArray<string>, after: number, upTo: number) => Read<ReadonlyArray<number>>
   /** Moves `addsFrom` of the marks back. With `isComplete`, their `since` is cleared. */
   readonly lowerListMarks: (
     owner: Owner,
@@ -85,13 +107,17 @@ export interface ListOperations {
 const e = columnsOf(ListEntryEntity, "e")
 const m = columnsOf(ListMarkEntity, "m")
 const ENTRY = rowOf({ ...e, kind: e.kind.narrow<ListEntry["kind"]>() })
-const MARK = rowOf({ ...m, list: e.list, isOpen: m.isOpen.map(Boolean) })
+const MARK = rowOf({ ...m, list: e.list, isOpen: m.isOpen.map(Boolean), isBackdated: m.isBackdated.map(Boolean) })
 
 export const listSql = {
   listEntries: sql`SELECT ${ENTRY} FROM list_entries e WHERE e.seq > $1 ORDER BY e.seq LIMIT $2`,
   listMarks: sql`SELECT ${MARK} FROM list_marks m ${JOIN} list_entries e ON e.seq = m.seq
     WHERE m.network ${amongJson("$1")} AND m.seq > $2 AND m.seq <= $3 ORDER BY m.seq`,
   closeListMarks: sql`UPDATE list_marks SET is_open = 0 WHERE network = $1 AND seq BETWEEN $2 AND $3`,
+  putListHeads: sql`UPDATE list_marks SET min_head = $3, max_head = $4 WHERE network = $1 AND seq = $2`,
+  headlessSince: sql`SELECT min(m.changed_at) FROM list_marks m ${JOIN} pipelines p ON p.network = m.network
+    WHERE m.network ${amongJson("$1")} AND m.seq > $2 AND m.seq <= $3 AND m.changed_at IS NOT NULL AND m.max_head IS NULL
+      AND p.paused = 0 AND p.lease_until > 0 GROUP BY m.network`,
   lowerListMark: sql`UPDATE list_marks SET adds_from = $3, since = CASE WHEN $4 = 0 THEN since END
     WHERE network = $1 AND seq = $2`,
 }
@@ -107,6 +133,20 @@ export const listOperations = ({ read, write }: Database): ListOperations => ({
 
   closeListMarks: (owner, from, to) =>
     Effect.asVoid(write("closeListMarks", owner, ({ id }) => run(listSql.closeListMarks, id, from, to))),
+
+  putListHeads: Effect.fnUntraced(function* (owner, heads) {
+    for (const some of Array.chunksOf(heads, MARKS)) {
+      yield* write("putListHeads", owner, function* ({ id }) {
+        for (const { seq, minHead, maxHead } of some) yield* run(listSql.putListHeads, id, seq, minHead, maxHead)
+      })
+    }
+  }),
+
+  headlessSince: (networks, after, upTo) =>
+    read("headlessSince", function* () {
+      const rows = yield* all<readonly [unknown]>(listSql.headlessSince, JSON.stringify(networks), after, upTo)
+      return rows.map(([since]) => Number(since))
+    }),
 
   lowerListMarks: Effect.fnUntraced(function* (owner, marks) {
     for (const some of Array.chunksOf(marks, MARKS)) {

@@ -38,6 +38,8 @@ export interface NetworkOperations {
   readonly history: (owner: Owner, journalDepth: number) => Write<History>
   /** Moves the checkpoint forward; at most to `minted`, never back. */
   readonly checkpoint: (owner: Owner, cursor: Cursor) => Write<void>
+  /** Records that the network has read all confirmed blocks once. From then on, changes of lists record its head. */
+  readonly noteCaughtUp: (owner: Owner) => Write<void>
   /** Pauses or resumes the network. The state survives restarts. */
   readonly pause: (owner: Owner, paused: boolean) => Write<void>
   /** Recorded hashes at or before a primary, newest first. */
@@ -56,6 +58,7 @@ const RECORD = rowOf({ key: r.key, value: r.value, cursor: cursorIn(r) })
 
 export const networkSql = {
   pipeline: sql`SELECT ${NETWORK} FROM pipelines WHERE network = $1`,
+  setCaughtUp: sql`UPDATE pipelines SET caught_up = $2 WHERE network = $1 AND caught_up <> $2`,
   anchors: sql`SELECT ${ANCHOR} FROM anchors WHERE network = $1 AND primary_pos <= $2
     ORDER BY primary_pos DESC LIMIT $3`,
   records: sql`SELECT ${RECORD} FROM source_records
@@ -117,7 +120,16 @@ export const networkOperations = ({ read, write }: Database): Omit<NetworkOperat
 
     changeStart: (owner, change) =>
       write("changeStart", owner, function* (network, now) {
-        if (change.moveTo === null || network.replaceStart(change.moveTo, now)) yield* keepRecords(network.id, change)
+        if (change.moveTo !== null) {
+          if (!network.replaceStart(change.moveTo, now)) return
+          yield* run(networkSql.setCaughtUp, network.id, 0)
+        }
+        yield* keepRecords(network.id, change)
+      }),
+
+    noteCaughtUp: (owner) =>
+      write("noteCaughtUp", owner, function* ({ id }) {
+        yield* run(networkSql.setCaughtUp, id, 1)
       }),
 
     pipeline: (network) =>

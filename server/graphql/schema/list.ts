@@ -23,7 +23,8 @@ export const ListType = builder.objectRef<ListSummary>("List").implement({
     revision: t.exposeString("revision", { description: "Changes whenever the list does; see `ifRevision`." }),
     warning: t.string({
       nullable: true,
-      description: "Only in the result of a mutation: which payments its removals can lose, and how to get them.",
+      description:
+        "Only in the result of a mutation: which waiting payments a removed token loses, and how to get them.",
       resolve: (list) => list.warning ?? null,
     }),
     contains: t.boolean({
@@ -95,7 +96,9 @@ mutation("putList", {
 mutation("changeList", {
   scope: "operate",
   type: ListType,
-  description: "Adds and removes values, for all blocks that are not stored yet. It is safe to repeat.",
+  description:
+    "Adds and removes values, for all blocks that are not stored yet. A payment monitor's removed recipients and senders " +
+    "keep the blocks that are already mined. It is safe to repeat.",
   args: {
     id: arg.id({ description: "The list's id." }),
     add: arg.stringList({ required: false, description: "The values to add." }),
@@ -108,8 +111,8 @@ mutation("changeList", {
     afterHead: arg.boolean({
       required: false,
       description:
-        "The whole change counts only after each network's current head, so a mined payment to a removed address is still " +
-        "delivered. CONFLICT if a head cannot be read. With false, you accept that loss, and get no `warning` of it.",
+        "With true, the whole change counts only after each network's current head, for every monitor. CONFLICT if a head " +
+        "cannot be read. With false, it counts in all unread blocks, also for a payment monitor's recipients and senders.",
     }),
     moveTo: arg.id({
       required: false,

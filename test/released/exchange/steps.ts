@@ -140,7 +140,8 @@ export const continueExchange = Effect.fnUntraced(function* (
     database,
     variables,
     chain: finalChain(HEAD_AT_UPGRADE),
-    lists: { customers: [ALICE, BOB, FRANK], wallets: [HOT_WALLET] },
+    // The program now declares the addresses as `changeList` has left them.
+    lists: { customers: [ALICE, BOB, FRANK], wallets: [HOT_WALLET, ERIN] },
     throttle: 100,
   })
   const { node, ask, until } = exchange

@@ -12,6 +12,7 @@ import { INHERITED } from "../../../storage/operations/lists.ts"
 import { Storage } from "../../../storage/storage.ts"
 import type { RunningSource } from "../network-condition.ts"
 import { SupervisedNetwork } from "../supervised-network.ts"
+import { makeHeadFinder } from "./heads.ts"
 import { readPast } from "./past.ts"
 import { affectedBy, type Entries, readAgain } from "./read-again.ts"
 import { Searches } from "./searches.ts"
@@ -163,8 +164,9 @@ const whenDue = Effect.fnUntraced(function* <R>(
 })
 
 /**
- * Runs a source while it follows the changes of lists. A change never discards or delays a batch, so frequent changes
- * cannot starve the network. What was read without a change is scanned again next to the run.
+ * Runs a source while it follows the changes of lists. A change never discards a batch, and delays one only until its
+ * head is known, so frequent changes cannot starve the network. What was read without a change is scanned again next to
+ * the run.
  */
 export const withLists = Effect.fnUntraced(function* <E, R>(
   running: RunningSource,
@@ -179,6 +181,7 @@ export const withLists = Effect.fnUntraced(function* <E, R>(
   yield* rollBackMarks(marks, nextOf(run.resume.cursor), "own")
   const revisions = new Revisions(run.resume.cursor)
   const searches = new Searches(catalog, network, marks)
+  const heads = yield* makeHeadFinder(running, marks, run.resume.cursor)
 
   const current = Effect.sync(() => {
     if (revisions.published !== marks.revision) revisions.publish(interests.raise(), marks.revision)
@@ -188,9 +191,11 @@ export const withLists = Effect.fnUntraced(function* <E, R>(
     use({
       ...run,
       interests: current,
+      polled: (poll) => Effect.andThen(run.polled?.(poll) ?? Effect.void, orAbort(heads.afterPoll)),
       emit: Effect.fnUntraced(function* (batch) {
         // Another process may have removed a value before these events happened.
         if (interests.useLists && batch.events.length > 0) yield* orAbort(sync)
+        yield* orAbort(heads.beforeEmit(batch.upTo))
         yield* run.emit(batch)
         revisions.onEmitted(batch)
         searches.onEmitted(batch, revisions.of(batch.interests))
@@ -205,6 +210,7 @@ export const withLists = Effect.fnUntraced(function* <E, R>(
   )
   const outcome = yield* Effect.raceAllFirst([
     following,
+    heads.follow,
     whenDue(
       "the blocks around a change of a list",
       marks.due.open,

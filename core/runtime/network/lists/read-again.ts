@@ -1,7 +1,6 @@
 import { Effect, Result, Stream } from "effect"
 import type { Lists } from "../../../flow/lists/lists.ts"
 import type { MonitorLists } from "../../../flow/lists/monitor-lists.ts"
-import { viewOf } from "../../../flow/lists/view.ts"
 import { type Cursor, isAfter, nextOf } from "../../../model/cursor.ts"
 import { isAlertGate } from "../../../model/gate.ts"
 import type { ListUse } from "../../../model/lists.ts"
@@ -67,9 +66,7 @@ const interestsFor = (stored: Lists, entries: Entries, monitors: ReadonlyArray<A
     const [use, ...others] = lists.uses.filter((one) => added.has(one.list) && !addsNoHits(one))
     if (others.length > 0 || use?.field === undefined) return [interestOf(active)]
     if (added.get(use.list)?.size === 0) return []
-    return [
-      interestOf(active, ({ list, encode }) => viewOf(() => stored.get(list), lists.timeline, encode, added.get(list))),
-    ]
+    return [interestOf(active, (viewed) => lists.viewOf(viewed, added.get(viewed.list)))]
   })
 }
 

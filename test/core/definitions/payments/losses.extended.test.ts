@@ -2,13 +2,12 @@ import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
 import type { Resources } from "../../../../core/index.ts"
 import { evmDeposits } from "../../../../plugins/sources/evm-rpc/index.ts"
-import { solanaDeposits } from "../../../../plugins/sources/solana-rpc/index.ts"
 import { transfer } from "../../../../server/devnet/simulated/transfer.ts"
 import { databaseFile, networkNow } from "../../../support/runtime.ts"
 import { waitFor } from "../../../support/wait.ts"
 import { ALICE, BOB, DAI, scenario, seedOf, SOLANA_USDC, SOLANA_USDT, tokenDeposits, USDC } from "./support.ts"
 
-const ADDRESS_LOST = /still wait for confirmations/
+const ADDRESS_LOST = /so payments to (it|them) are not credited/
 const TOKEN_LOST = /no longer watch(es)? the token/
 
 const BITCOIN_ADDRESSES = ["1A1zP1eP5QGefi2DMPTfTL5SLmv7DivfNa", "bc1qw508d6qejxtdg4y5r3zarvary0c5xw7kv8f3t4"]
@@ -21,88 +20,9 @@ const onSolana = (selector: object) => ({
   selector: { kind: "token_balance", mint: SOLANA_USDC, owner: SOLANA_WALLETS, include: ["payment"], ...selector },
 })
 
-describe("an address that leaves a payment monitor while its network waits for confirmations", () => {
+describe("an address that an edit takes from a payment monitor while its network waits for confirmations", () => {
   it.live(
-    "is named in the log and in the result, with a backfill from the first unread block",
-    scenario(function* ({ start, sound, logged }) {
-      const { resources, runtime, serve } = yield* start({ resources: sound }, { reads: true })
-      yield* waitFor("block 18", networkNow(runtime, "eth"), ({ checkpoint }) => checkpoint?.cursor.primary === 18)
-      const ask = yield* serve
-      const { changeList } = yield* ask(`mutation { changeList(id: "customers", remove: ["${BOB}"]) { warning } }`)
-      assert.include(changeList.warning, BOB)
-      assert.include(changeList.warning, "afterHead: true")
-      assert.include(changeList.warning, "`blockwatcher backfill deposits --from 19 --sink ledger`")
-      assert.deepStrictEqual(logged(ADDRESS_LOST), [`Warn: ${changeList.warning}`])
-
-      assert.include((yield* resources.putList({ id: "customers", values: [BOB] })).warning, ALICE)
-      assert.lengthOf(logged(ADDRESS_LOST), 1)
-
-      const later = yield* ask("{ lists { warning } monitors { warning } faults { code } }")
-      assert.deepStrictEqual(later, {
-        lists: [{ warning: null }],
-        monitors: [{ warning: null }],
-        faults: [],
-      })
-    }),
-  )
-
-  it.live(
-    "is not warned of if afterHead is set, also when it then leaves its seed file",
-    scenario(function* ({ start, sound, customers, logged }) {
-      const { resources, seeds } = yield* start({ resources: sound }, { reads: true })
-      const first = yield* resources.changeList("customers", { remove: [ALICE], afterHead: true })
-      const second = yield* resources.changeList("customers", { remove: [BOB], afterHead: false })
-      yield* seeds.apply([seedOf("list", { ...customers, values: [DAI] })])
-      assert.deepStrictEqual([first.warning, second.warning], [undefined, undefined])
-      assert.isEmpty(logged(ADDRESS_LOST))
-    }),
-  )
-
-  it.live(
-    "is not warned of if nothing can be lost",
-    scenario(function* ({ start, sound, eth, ledger, logged }) {
-      const lists = ["customers", "own", "alarmed"].map((id) => ({ id, values: [ALICE, BOB] }))
-      const monitors = [
-        tokenDeposits({}, { predicate: "!(args.from in list('own'))" }),
-        tokenDeposits({ include: [], args: { to: { list: "alarmed" } } }, { id: "alarm" }),
-        tokenDeposits({ args: { to: { list: "alarmed" } } }, { id: "disabled", enabled: false }),
-      ]
-      const { resources } = yield* start({ resources: { ...sound, lists, monitors } })
-      yield* resources.changeList("own", { remove: [ALICE] })
-      yield* resources.changeList("alarmed", { remove: [ALICE] })
-      yield* resources.changeList("customers", { add: [DAI], remove: [USDC] })
-      // The matches that wait at a sink are stored already.
-      yield* resources.putSink({ ...ledger, confirmations: 12 })
-      yield* resources.putNetwork(eth({ confirmations: 0 }))
-      yield* resources.changeList("customers", { remove: [ALICE] })
-      assert.isEmpty(logged(ADDRESS_LOST))
-    }),
-  )
-
-  it.live(
-    "is warned of by `resources` and seeds at a start, by a reload and by apply",
-    scenario(function* ({ start, sound, logged }) {
-      const path = yield* databaseFile
-      const listOf = (...values: ReadonlyArray<string>) => ({ id: "customers", values })
-      yield* Effect.scoped(start({ path, resources: { ...sound, lists: [listOf(ALICE, BOB, USDC, DAI)] } }))
-      assert.isEmpty(logged(ADDRESS_LOST))
-      yield* Effect.scoped(start({ path, resources: { ...sound, lists: [listOf(ALICE, BOB, USDC)] } }))
-      assert.include(logged(ADDRESS_LOST).join(), DAI)
-      const { resources, seeds } = yield* start({ path, seeds: [seedOf("list", listOf(ALICE, BOB))] })
-      assert.include(logged(ADDRESS_LOST).join(), USDC)
-      yield* seeds.apply([seedOf("list", listOf(ALICE))])
-      assert.include(logged(ADDRESS_LOST).join(), BOB)
-
-      const files = [seedOf("list", listOf(BOB))]
-      assert.include((yield* resources.applySeeds(files, { dryRun: true })).warnings.join(), ALICE)
-      assert.isEmpty(logged(ADDRESS_LOST))
-      assert.include((yield* resources.applySeeds(files)).warnings.join(), ALICE)
-      assert.lengthOf(logged(ADDRESS_LOST), 1)
-    }),
-  )
-
-  it.live(
-    "is warned of if it leaves the selector, the monitor takes another list, or the list is in the predicate",
+    "is warned of if it leaves the selector, the monitor takes another list, or it leaves the predicate, but not if it leaves a list",
     scenario(function* ({ start, sound, customers }) {
       const { resources } = yield* start({
         resources: { ...sound, lists: [customers, { id: "few", values: [ALICE] }] },
@@ -114,37 +34,18 @@ describe("an address that leaves a payment monitor while its network waits for c
       assert.include(yield* warningOf([ALICE, BOB]), DAI)
       assert.isNull(yield* warningOf({ list: "customers" }))
       const warning = yield* warningOf({ list: "few" })
+      assert.match(warning!, ADDRESS_LOST)
       assert.include(warning, BOB)
       assert.notInclude(warning, ALICE)
 
       yield* resources.putMonitor(tokenDeposits({ args: undefined }, { predicate: "payment.to in list('customers')" }))
-      assert.match((yield* resources.changeList("customers", { remove: [BOB] })).warning!, ADDRESS_LOST)
+      assert.isUndefined((yield* resources.changeList("customers", { remove: [BOB] })).warning)
       const inPredicate = (...addresses: ReadonlyArray<string>) =>
         resources.putMonitor(
           tokenDeposits({ args: undefined }, { predicate: `args.to in ${JSON.stringify(addresses)}` }),
         )
       assert.isNull((yield* inPredicate(ALICE, BOB)).warning)
       assert.include((yield* inPredicate(ALICE)).warning, BOB)
-    }),
-  )
-
-  it.live(
-    "is not warned of if it leaves the own wallets of declared deposits",
-    scenario(function* ({ start, sound, eth, solana, customers }) {
-      const lists = [
-        customers,
-        { id: "sol", values: [] },
-        { id: "own", values: [ALICE] },
-        { id: "sol-own", values: SOLANA_WALLETS },
-      ]
-      const monitors = [
-        ...evmDeposits({ network: "eth", list: "customers", tokens: [USDC], own: ["own"] }),
-        ...solanaDeposits({ network: "solana", list: "sol", own: ["sol-own"] }),
-      ]
-      const { resources } = yield* start({ resources: { ...sound, networks: [eth(), solana], lists, monitors } })
-      for (const id of ["own", "sol-own"]) assert.isUndefined((yield* resources.putList({ id, values: [] })).warning)
-      const { warning } = yield* resources.changeList("customers", { remove: [BOB] })
-      assert.include(warning, 'the monitors "eth-customers-coin", "eth-customers-tokens" no longer watch')
     }),
   )
 
@@ -157,18 +58,10 @@ describe("an address that leaves a payment monitor while its network waits for c
         sinks: ["ledger"],
         selector: { kind: "output", to, include: ["payment"] },
       })
-      const lists = [
-        { id: "btc", values: BITCOIN_ADDRESSES },
-        { id: "sol", values: SOLANA_WALLETS },
-      ]
       const monitors = [onBitcoin(BITCOIN_ADDRESSES), onSolana({})]
-      const { resources } = yield* start({ resources: { networks: [btc(), solana], sinks: [ledger], lists, monitors } })
+      const { resources } = yield* start({ resources: { networks: [btc(), solana], sinks: [ledger], monitors } })
       assert.include((yield* resources.putMonitor(onBitcoin(BITCOIN_ADDRESSES[0]))).warning, BITCOIN_ADDRESSES[1]!)
       assert.include((yield* resources.putMonitor(onSolana({ owner: SOLANA_WALLETS[0] }))).warning, SOLANA_WALLETS[1]!)
-      yield* resources.putMonitor(onBitcoin({ list: "btc" }))
-      yield* resources.putMonitor(onSolana({ owner: { list: "sol" } }))
-      for (const { id, values } of lists)
-        assert.match((yield* resources.changeList(id, { remove: values })).warning!, ADDRESS_LOST)
     }),
   )
 })
@@ -264,8 +157,12 @@ describe("the backfill that a warning names delivers the deposit that was missed
   type Step = (resources: Resources["Service"]) => Effect.Effect<{ readonly warning?: string | null }, unknown>
   const changes: Record<string, { readonly lose: Step; readonly undo: Step }> = {
     "after an address has left": {
-      lose: (resources) => resources.changeList("customers", { remove: [BOB] }),
-      undo: (resources) => resources.changeList("customers", { add: [BOB] }),
+      lose: (resources) => resources.putMonitor(tokenDeposits({ args: { to: ALICE } })),
+      undo: (resources) => resources.putMonitor(tokenDeposits()),
+    },
+    "after a minimum was raised": {
+      lose: (resources) => resources.putMonitor(tokenDeposits({}, { predicate: "payment.amount >= 1000" })),
+      undo: (resources) => resources.putMonitor(tokenDeposits()),
     },
     "after a token has left": {
       lose: (resources) => resources.putMonitor(tokenDeposits({ address: DAI })),
@@ -295,6 +192,7 @@ describe("the backfill that a warning names delivers the deposit that was missed
           )
         yield* readTo(19)
         const { warning } = yield* lose(resources)
+        if (!title.includes("disabled")) assert.include(warning, "the blocks 20 to 31")
         chain.mine(20)
         yield* readTo(39)
         assert.isEmpty(receiver.requests)

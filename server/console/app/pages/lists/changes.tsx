@@ -41,9 +41,9 @@ interface RemoveProps {
 
 export const RemoveButton = ({ list: { id, count }, values, onRemoved, ...props }: RemoveProps) => {
   const change = useChange(CHANGE)
-  const [afterHead, setAfterHead] = useState(true)
+  const [isAtOnce, setAtOnce] = useState(false)
   const remove = async () => {
-    const { changeList } = await change.mutateAsync({ id, remove: [...values], afterHead })
+    const { changeList } = await change.mutateAsync({ id, remove: [...values], afterHead: isAtOnce ? false : null })
     toast(counts(count, changeList.count), count - changeList.count < values.length ? "warning" : "good")
     onRemoved?.()
   }
@@ -57,8 +57,8 @@ export const RemoveButton = ({ list: { id, count }, values, onRemoved, ...props 
     >
       <Code>{[...values.slice(0, MAX_SHOWN), ...rest].join("\n")}</Code>
       <p>This counts for every monitor that uses the list. A later payment to a removed deposit address is not seen.</p>
-      <Checkbox isSelected={afterHead} onChange={setAfterHead}>
-        Keep them for blocks that are already mined, such as those that wait for confirmations
+      <Checkbox isSelected={isAtOnce} onChange={setAtOnce}>
+        Also remove them from mined payments that still wait for confirmations, as when you clear a blocked sender
       </Checkbox>
     </ConfirmButton>
   )

@@ -1,0 +1,30 @@
+import { Clock, Effect } from "effect"
+import { HEAD_WAIT_MS } from "../../storage/operations/lists.ts"
+import type { EngineParts } from "./apply.ts"
+
+/** How many of the newest entries of the lists' log are looked at. */
+const RECENT_ENTRIES = 100
+
+/** How often to look for heads that another process has found. */
+const POLL = "50 millis"
+
+/**
+ * Waits until the networks' owners have found the heads of the changes of lists so far, so that a block which is mined next
+ * counts as mined after them. It does not wait for a network that is paused or has no owner. While a node is down, only the
+ * first change waits.
+ */
+export const untilListHeadsFound = Effect.fnUntraced(
+  function* ({ catalog, storage }: EngineParts) {
+    const networks = [...catalog.totals].flatMap(([id, { listsOfParties }]) => (listsOfParties.size > 0 ? [id] : []))
+    const { seq, headsFound } = catalog.lists
+    while (networks.length > 0) {
+      const found = headsFound.next
+      const times = yield* storage.headlessSince(networks, seq - RECENT_ENTRIES, seq)
+      const now = yield* Clock.currentTimeMillis
+      if (times.every((since) => now - since >= HEAD_WAIT_MS)) return
+      yield* Effect.timeoutOption(found, POLL)
+    }
+  },
+  // The change is stored, so it must not seem to have failed.
+  Effect.catchTag("StorageError", ({ message }) => Effect.logDebug(`the heads of lists are not awaited: ${message}`)),
+)
