@@ -11,6 +11,7 @@
  * plugin's function; --postgres uses PostgreSQL.
  *
  * --small plays small seeds instead, which small/oracle.ts judges. It takes none of the flags that add to a seed.
+ *   With --postgres, they play only their changes of lists, in real time on a cluster of two servers.
  * --watches plays the life of a watch instead, which watches/oracle.ts judges. It takes none of them either.
  *   Among payments, thefts and new owners, each loss and takeover must page once, and nothing else may.
  * --age plays a year of a watch on anvil instead, which age/oracle.ts judges. It takes none of them either.
@@ -68,11 +69,11 @@ if ([flags.small, flags.watches, flags.age, flags.operators].filter(Boolean).len
 /** The flags that only choose which seeds are played, and where. */
 const CHOOSING = ["--seed", "--list", "--seeds", "--from", "--repeat", "--workers"]
 
-if ((flags.small || flags.watches || flags.age) && (addsToSeed || flags.postgres))
-  throw new Error(`--small, --watches and --age can be combined only with ${CHOOSING.join(", ")}`)
+if ((flags.watches || flags.age) && (addsToSeed || flags.postgres))
+  throw new Error(`--watches and --age can be combined only with ${CHOOSING.join(", ")}`)
 
-if (flags.operators && addsToSeed)
-  throw new Error(`--operators can be combined only with ${CHOOSING.join(", ")} and --postgres`)
+if ((flags.small || flags.operators) && addsToSeed)
+  throw new Error(`--small and --operators can be combined only with ${CHOOSING.join(", ")} and --postgres`)
 
 /** The seeds to play, in order. */
 export const chosenSeeds = (): Array<number> => {

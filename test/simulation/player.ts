@@ -18,7 +18,10 @@ export interface Played {
 }
 
 const loadScenario = async (flags: Flags, postgres: Postgres | undefined): Promise<Scenario> => {
-  if (flags.small) return (await import("./small/play.ts")).playSmall
+  if (flags.small) {
+    const { playSmall } = await import("./small/play.ts")
+    return (seed, trace, reached) => playSmall(seed, trace, reached, postgres)
+  }
   if (flags.watches) return (await import("./watches/play.ts")).playWatch
   if (flags.age) return (await import("./age/play.ts")).playAge
   if (flags.operators) {

@@ -8,10 +8,13 @@
  * intend, and then need no operator for it. In the others, the operator follows the faults (exchange/clean-up.ts).
  * After a rollback that removes a monitor, any team must follow a fault to get the missed deposits (exchange/missed-matches.ts).
  * Customers also repeat requests, and the bank may reject repeated calls. Half of the exchanges use batches (../batches.ts).
+ *
+ * Every fourth seed then plays changes of two ledgers' lists (lists/play.ts). On PostgreSQL, every seed plays only those.
  */
 import { Effect } from "effect"
 import { Resources } from "../../../core/index.ts"
 import { Random } from "../../../server/devnet/simulated/random.ts"
+import type { Postgres } from "../../support/postgres.ts"
 import { temporaryDatabase } from "../database.ts"
 import { scheduler, sleep } from "../world/scheduler.ts"
 import { type ChainSteps, makeChainSteps } from "./chain-steps.ts"
@@ -21,6 +24,7 @@ import { startChain as solana } from "./chains/solana.ts"
 import { startExchange } from "./exchange/ledger.ts"
 import { makeLayoutSteps } from "./layout-steps.ts"
 import { Layout } from "./layout.ts"
+import { playLists } from "./lists/play.ts"
 import { backfillUnsent, drawWaits, LONGEST_WAIT, makeOperatorSteps, totalOf } from "./operator-steps.ts"
 import { Oracle } from "./oracle.ts"
 import { makeProcessSteps } from "./process-steps.ts"
@@ -143,15 +147,17 @@ const play = async (seed: number, scene: Scene, ledger: Ledger) => {
   server.process.kill()
 }
 
-/** Plays a small seed, and returns its violations. It adds its steps and rare situations to `reached`. Call it within `inWorld`. */
+/** Plays a small seed, and returns its violations. It adds its steps and rare situations to `reached`. Without PostgreSQL, call it within `inWorld`. */
 export const playSmall = (
   seed: number,
   trace: (line: string) => void,
   reached: Set<string>,
+  postgres?: Postgres,
 ): Promise<ReadonlyArray<string>> =>
   Effect.gen(function* () {
     const violations: Array<string> = []
-    const log = (text: string) => trace(`${scheduler.now.toFixed(2).padStart(9)} ${text}`)
+    const log = (text: string) =>
+      trace(`${(postgres ? performance.now() : scheduler.now).toFixed(2).padStart(9)} ${text}`)
     const reach = (name: string) => {
       log(`* ${name}`)
       reached.add(name)
@@ -161,8 +167,11 @@ export const playSmall = (
       violations.push(violation)
     }
     const randomFor = (stream: string) => new Random(seed, stream)
+    const startChain = CHAINS[seed % CHAINS.length]!
+    const lists = playLists({ randomFor, log, reach, report }, startChain, postgres)
+    if (postgres !== undefined) return yield* Effect.as(lists, violations)
     const nodes = randomFor("nodes").pick([1, 2, 2, 3])
-    const chain = yield* CHAINS[seed % CHAINS.length]!(randomFor("chain"), nodes, countsPayments(seed))
+    const chain = yield* startChain(randomFor("chain"), nodes, countsPayments(seed))
     const declares = playsDeploy(seed) && randomFor("team").chance(0.5)
     const layout = new Layout(chain, randomFor("layout"), countsPayments(seed), declares)
     const oracle = new Oracle(chain, countsPayments(seed), report)
@@ -170,5 +179,6 @@ export const playSmall = (
     const scene: Scene = { seed, chain, layout, oracle, declares, database, faults: [], randomFor, log, reach, report }
     const ledger: Ledger = yield* LEDGERS[seed % LEDGERS.length]!(scene)
     yield* Effect.promise(() => play(seed, scene, ledger))
+    if (seed % 4 === 0) yield* lists
     return violations
   }).pipe(Effect.scoped, Effect.runPromise)

@@ -39,6 +39,15 @@ const REACHED = [
   "a rejected repeat of an unpaid call",
   "a returned deposit that is applied again",
   "take the ledger away",
+  ...["changeList", "putList", "a file", "resources"].flatMap((route) =>
+    ["running", "paused", "down"].map((state) => `lists: ${route}, while ${state}`),
+  ),
+  "lists: an undone removal",
+  "lists: a move that removes first",
+  "lists: a move that adds first",
+  "lists: a move by one seed",
+  "lists: a node that comes back behind",
+  "lists: a fork",
 ]
 
 it(
@@ -51,3 +60,7 @@ it(
       assert.strictEqual(trace, traces.get(seed), `the trace of seed ${seed}`)
   },
 )
+
+it("addresses are removed and moved on a cluster", { tags: ["PostgreSQL"], timeout: 600_000 }, async () => {
+  await expectToPass(["--small", "--postgres"], [1, 4])
+})
