@@ -188,7 +188,8 @@ export const makeHeadFinder = Effect.fnUntraced(function* (
         const [oldest] = marks.headless.keys()
         yield* lock.withPermit(findHeads)
         failures = oldest !== undefined && marks.headless.has(oldest) ? failures + 1 : 0
-        if (failures > 0) yield* Effect.sleep(backoff(200, MAX_BACKOFF_MS, failures))
+        // A new change ends the pause, because its caller waits, and the node may be back.
+        if (failures > 0) yield* Effect.timeoutOption(marks.due.heads.await, backoff(200, MAX_BACKOFF_MS, failures))
       }
     }),
   }
