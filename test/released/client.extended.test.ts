@@ -1,7 +1,7 @@
 /* A consumer is deployed apart from the server, so the client of 0.12.0 must understand today's server. */
 import { join } from "node:path"
 import { assert, describe, it } from "@effect/vitest"
-import { Effect } from "effect"
+import { ConfigProvider, Effect } from "effect"
 import type { Change, FeedChange } from "../../client/index.ts"
 import webhook from "../../plugins/sinks/webhook/index.ts"
 import { startFront, startMock, TOKEN, wordsOf } from "../client/follow/support.ts"
@@ -85,12 +85,12 @@ describe.runIf(isInHistory("0.12.0"))("the client of 0.12.0", () => {
       })
 
       const feed = new ScriptedFeed()
-      const config = { url, signing_secrets: [LEDGER_SECRET] }
+      const config = { url, signing_secrets: ["env:LEDGER_SECRET"] }
       const sinks = [{ id: "ledger", module: "webhook", config, retry: { initialBackoffMs: 10 } }]
       const runtime = yield* startRuntime({
         plugins: [scriptedSource(feed), webhook],
         resources: { networks, monitors: [allTransfers(["ledger"])], sinks },
-      })
+      }).pipe(Effect.provide(ConfigProvider.layer(ConfigProvider.fromUnknown({ LEDGER_SECRET }))))
       const untilReceived = (count: number) =>
         waitUntil(`${count} changes are received`, () => changes.length >= count || refusals.length > 0)
 
