@@ -3,8 +3,8 @@
  *
  * A watched file is applied whenever it has been still for a moment, so a script that writes it in pages is seen half way.
  * If the list holds a payment monitor's recipients or senders, a value therefore leaves it only once the file has lacked
- * that value for `HOLD_MS`. A value that joins another list of recipients meanwhile is moving. It leaves at once, because
- * both ledgers would otherwise get its payments.
+ * that value for `HOLD_MS`. A value that has joined another list of recipients within the last `HOLD_MS`, by whatever
+ * route, is moving. It leaves at once, because both ledgers would otherwise get its payments.
  *
  * For example, a script writes 1,000 customers in four pages, 3 s apart. After the first page, 750 removals are held. They
  * are forgotten as their values come back, except that of one retired address, which is applied after 30 s.
@@ -12,6 +12,7 @@
 import { Clock, Effect, Result } from "effect"
 import { forEachYielding } from "../../base/for-each-yielding.ts"
 import { counted } from "../../base/format.ts"
+import type { Lists } from "../../flow/lists/lists.ts"
 import type { ListChange } from "../../storage/operations/lists.ts"
 import type { Catalog, MonitorEntry } from "../catalog/catalog.ts"
 import type { CheckedSet } from "../check/definitions.ts"
@@ -28,13 +29,36 @@ export class HeldRemovals {
   /** For each list, when each held value is due to leave it. */
   #due = new Map<string, ReadonlyMap<string, number>>()
   #firstDue = Infinity
-  /** What the folder has added to lists of recipients within the last `HOLD_MS`. */
-  #joined: ReadonlyArray<{ readonly at: number; readonly list: string; readonly values: ReadonlySet<string> }> = []
+  /** The stored lists, and the newest entry of their log that was seen. Null until the folder is first applied. */
+  #seen: { readonly lists: Lists; seq: number } | null = null
+  /** The changes of lists in the last `HOLD_MS`, oldest first: when each was seen, and the entry that it follows. */
+  #recent: ReadonlyArray<{ readonly at: number; readonly after: number }> = []
 
-  /** Waits until a removal is due, or for ever if none is held. */
-  readonly untilDue: Effect.Effect<void> = Effect.flatMap(Clock.currentTimeMillis, (now) =>
-    this.#firstDue === Infinity ? Effect.never : Effect.sleep(this.#firstDue - now),
-  )
+  /** Waits until a removal is due, or a held value joins another list. */
+  readonly untilDue: Effect.Effect<void> = Effect.gen({ self: this }, function* () {
+    while (true) {
+      const changed = this.#seen?.lists.changed.next ?? Effect.never
+      const now = yield* Clock.currentTimeMillis
+      this.#noteChanges(now)
+      if (this.isDue(now)) return
+      yield* Effect.timeoutOption(changed, this.#firstDue - now)
+    }
+  })
+
+  /** Notes the new entries of the lists' log. If one has added a held value, the folder is due to be applied again. */
+  #noteChanges(now: number): void {
+    this.#recent = this.#recent.filter(({ at }) => now - at < HOLD_MS)
+    if (this.#seen === null || this.#seen.seq === this.#seen.lists.seq) return
+    const { lists, seq: after } = this.#seen
+    this.#seen.seq = lists.seq
+    this.#recent = [...this.#recent, { at: now, after }]
+    for (const held of this.#due.values()) {
+      for (const list of lists.all.values()) {
+        const isHeld = (index: number) => list.isMember(index) && held.has(list.values.at(index))
+        if (list.changedAfter(after).some(isHeld)) this.#firstDue = now
+      }
+    }
+  }
 
   isDue(now: number): boolean {
     return this.#firstDue <= now
@@ -59,14 +83,19 @@ export class HeldRemovals {
       const now = yield* Clock.currentTimeMillis
       const before = this.#due
       this.clear()
-      this.#joined = [
-        ...this.#joined.filter(({ at }) => now - at < HOLD_MS),
-        ...changes.flatMap(({ id, add }) => (recipients.has(id) ? [{ at: now, list: id, values: new Set(add) }] : [])),
-      ]
+      this.#seen ??= { lists: catalog.lists, seq: catalog.lists.seq }
+      this.#noteChanges(now)
+      const lastOldEntry = this.#recent[0]?.after ?? catalog.lists.seq
+      const joins = [...recipients].map((id) => {
+        const list = catalog.lists.get(id)
+        const added = new Set(changes.find((change) => change.id === id)?.add)
+        const hasJoined = (index: number) => list.isMember(index) && !list.wasMemberAfter(index, lastOldEntry)
+        return { id, has: (value: string) => added.has(value) || hasJoined(list.values.indexOf(value)) }
+      })
       const sifted: Array<ListChange> = []
       for (const change of changes) {
         const { id, recordsHeadOn = [] } = change
-        const isMoving = (value: string) => this.#joined.some(({ list, values }) => list !== id && values.has(value))
+        const isMoving = (value: string) => joins.some((other) => other.id !== id && other.has(value))
         const held = new Map<string, number>()
         yield* forEachYielding(recordsHeadOn.length > 0 ? change.remove : [], (value) => {
           const due = before.get(id)?.get(value) ?? now + HOLD_MS

@@ -21,6 +21,8 @@ export class Lists {
   readonly #lock = Semaphore.makeUnsafe(1)
   /** The last entry that was applied. */
   #seq = 0
+  /** Notified when entries of the log have been applied. */
+  readonly changed = new Signal()
   /** Notified when a network of this process has found the heads of some entries. */
   readonly headsFound = new Signal()
   /** The ids of the lists whose members are the recipients of a network's enabled payment monitors. */
@@ -73,6 +75,7 @@ export class Lists {
         this.#seq = entry.seq
         if (entry.lines.length > LONG) yield* Effect.yieldNow
       }
+      this.changed.notify()
       if (entries.length < ENTRIES) return
     }
   }).pipe(this.#lock.withPermits(1))

@@ -60,23 +60,41 @@ describe("the watched file of a list of deposit addresses", () => {
     }),
   )
 
-  it.live.each(["together", "removal first", "addition first"])("does not hold a value that moves: %s", (order) =>
+  it.live.each([
+    ["together", "a file"],
+    ["removal first", "a file"],
+    ["addition first", "a file"],
+    ["removal first", "the API"],
+    ["addition first", "the API"],
+  ])("does not hold a value that moves: %s, through %s", ([order, route]) =>
     Effect.gen(function* () {
       const { server, pay, write, untilListed } = yield* setUp
       const leave = () => write("customers", ALICE, CAROL)
-      const join = () => write("company", BOB)
+      const join = route === "the API" ? server.add("company", BOB) : Effect.sync(() => write("company", BOB))
       const [left, joined] = [untilListed("customers", CAROL), untilListed("company", BOB)]
-      if (order === "addition first") yield* Effect.andThen(Effect.sync(join), joined)
+      if (order === "addition first") yield* Effect.andThen(join, joined)
       leave()
       if (order === "removal first") yield* left
-      join()
-      yield* Effect.all([left, joined])
+      yield* join
+      yield* Effect.all([left, joined, untilListed("customers", BOB, false)])
       // Writing a file returns before the change is complete.
       yield* waitFor("the heads are known", Effect.orDie(server.stored.listMarks(["eth"], 0, 1000)), (marks) =>
         marks.every(({ changedAt, maxHead }) => changedAt === null || maxHead !== null),
       )
       pay(BOB, 100)
       assert.deepStrictEqual(yield* server.settled, { company: 100 })
+    }),
+  )
+
+  it.live("holds a value that has long been in another ledger's list too", () =>
+    Effect.gen(function* () {
+      const { server, pay, write, untilListed, pass } = yield* setUp
+      yield* server.add("company", BOB)
+      pass(30)
+      write("customers", ALICE, CAROL)
+      yield* untilListed("customers", CAROL)
+      pay(BOB, 100)
+      assert.deepStrictEqual(yield* server.settled, { customers: 100, company: 100 })
     }),
   )
 
