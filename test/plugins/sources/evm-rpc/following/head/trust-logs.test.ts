@@ -131,31 +131,37 @@ describe("trust_logs", () => {
       }),
     )
 
-  live(
-    "is off, and so a log outside the bloom is found although a machine that lacks its block answers []",
-    Effect.gen(function* () {
-      const logsBloom = bloomOf([transfer(99, 2, 3, 4).address])
-      const { chain, node, pass, driven } = yield* following({
-        blockMs: 12_000,
-        config: { poll_interval_ms: 12_000 },
-        faults: [{ name: "bloom", says: "lacks a log", answer: onBlocks((block) => ({ ...block, logsBloom })) }],
-        logs: (block) => (block === 110 ? [watched] : []),
-      })
-      yield* pass(60_000)
-      const hashOf = () => chain.at(110)?.hash
-      let [lacksLogs, lacksHeader] = [true, true]
-      node.fault = (method, [param]) => {
-        if (method === "eth_getLogs" && lacksLogs && hashOf() !== undefined && param.blockHash === hashOf()) {
-          lacksLogs = false
-          return { result: [] }
+  const payments = { ...EVENTS, selector: { ...EVENTS.selector, include: ["payment"] } } as const
+  for (const [state, trust_logs, interest] of [
+    ["is off", false, EVENTS],
+    ["does not apply to payments", true, payments],
+  ] as const)
+    live(
+      `${state}, and so a log outside the bloom is found although a machine that lacks its block answers []`,
+      Effect.gen(function* () {
+        const logsBloom = bloomOf([transfer(99, 2, 3, 4).address])
+        const { chain, node, pass, driven } = yield* following({
+          blockMs: 12_000,
+          config: { poll_interval_ms: 12_000, trust_logs },
+          interests: [interest],
+          faults: [{ name: "bloom", says: "lacks a log", answer: onBlocks((block) => ({ ...block, logsBloom })) }],
+          logs: (block) => (block === 110 ? [watched] : []),
+        })
+        yield* pass(60_000)
+        const hashOf = () => chain.at(110)?.hash
+        let [lacksLogs, lacksHeader] = [true, true]
+        node.fault = (method, [param]) => {
+          if (method === "eth_getLogs" && lacksLogs && hashOf() !== undefined && param.blockHash === hashOf()) {
+            lacksLogs = false
+            return { result: [] }
+          }
+          if (method !== "eth_getBlockByNumber" || Number(param) !== 110 || !lacksHeader) return undefined
+          lacksHeader = false
+          return { result: null }
         }
-        if (method !== "eth_getBlockByNumber" || Number(param) !== 110 || !lacksHeader) return undefined
-        lacksHeader = false
-        return { result: null }
-      }
-      yield* pass(120_000)
-      assert.isFalse(lacksLogs)
-      assert.deepStrictEqual(blocksOf(driven), [110])
-    }),
-  )
+        yield* pass(120_000)
+        assert.isFalse(lacksLogs)
+        assert.deepStrictEqual(blocksOf(driven), [110])
+      }),
+    )
 })
