@@ -7,7 +7,8 @@
  * 1. The network's owner asks for the head as soon as it learns of the change, and before it emits another batch.
  * 2. The caller waits for that, for up to `HEAD_WAIT_MS`. A head that is found in time is therefore exact.
  * 3. Otherwise, as after a pause or an outage, the times of the blocks give a lowest and a highest possible head. A node
- *    that is stuck or still syncing may lack blocks from before the change, so the head stays unknown until it has a later one.
+ *    that is stuck, syncing or behind may lack blocks from before the change, so the head stays unknown until it has a
+ *    later one.
  *
  * For example, an address is removed at 12:00:05, while its network is paused. At 13:00 the head is block 400. Block 100 is
  * from 12:00:00 and block 101 from 12:00:12, so the address keeps the blocks up to 100.
@@ -26,7 +27,7 @@ import { SourceUnavailable } from "../../../plugin/contract/error.ts"
 import { currentPrimary } from "../../../plugin/current-primary.ts"
 import { Plugins } from "../../../plugin/registry.ts"
 import { HEAD_WAIT_MS, type ListHeads } from "../../../storage/operations/lists.ts"
-import { lastWhole } from "../lag/reports.ts"
+import { lastWhole, type SourceReports } from "../lag/reports.ts"
 import { AHEAD_MS } from "../late-start.ts"
 import type { RunningSource } from "../network-condition.ts"
 import { SupervisedNetwork } from "../supervised-network.ts"
@@ -53,6 +54,16 @@ const askHead = Effect.fnUntraced(
   },
   Effect.timeoutOrElse({ duration: ASK_TIMEOUT, orElse: () => new SourceUnavailable({ reason: "no answer" }) }),
 )
+
+/**
+ * Whether the newest block reached the node long after it was mined. Its age now would not show that, since a chain may idle.
+ * A time beyond `oldestMs` is made up, or else `askHead` fails.
+ */
+const arrivedLate = ({ poll, timedHead }: SourceReports): boolean => {
+  if (poll?.clock !== "exact" || timedHead?.missedAt == null) return false
+  const delayMs = timedHead.missedAt - timedHead.time
+  return delayMs > HEAD_AGE.usualMs && delayMs <= HEAD_AGE.oldestMs
+}
 
 /**
  * Bounds the heads of earlier changes by the times of the blocks up to `to`. It leaves out the changes of which those times
@@ -138,7 +149,8 @@ export const makeHeadFinder = Effect.fnUntraced(function* (
     const { latest, confirmed } = yield* askHead(running)
     // Callers stop waiting when the oldest change has waited in vain.
     const isInTime = (yield* Clock.currentTimeMillis) - changes[0]!.changedAt < HEAD_WAIT_MS
-    const mayLackBlocks = !isInTime || (running.reports.isStuck && latest === running.reports.head)
+    const { reports } = running
+    const mayLackBlocks = !isInTime || arrivedLate(reports) || (reports.isStuck && latest === reports.head)
     if (mayLackBlocks) lastLate = Math.max(lastLate, changes.at(-1)!.seq)
     const isExact = (seq: number) => seq > lastLate
     const late = changes.filter(({ seq }) => !isExact(seq))

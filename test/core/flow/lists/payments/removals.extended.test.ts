@@ -1,5 +1,5 @@
 import { assert, describe, it } from "@effect/vitest"
-import { Effect } from "effect"
+import { Clock, Duration, Effect } from "effect"
 import { endOf } from "../../../../../core/index.ts"
 import { SimulatedChain } from "../../../../../server/devnet/simulated/chain.ts"
 import { TRANSFER } from "../../../../../server/devnet/simulated/transfer.ts"
@@ -113,9 +113,9 @@ describe("in a cluster", { tags: ["PostgreSQL"] }, () => {
 })
 
 describe("on a network that is not reading, the time of a change decides:", () => {
-  /** Its blocks are from an hour ago, until `mineLater` is called. */
-  const timedChain = () => {
-    let time = Math.floor(Date.now() / 1000) - 3600
+  /** Its blocks are from an hour ago by default, until `mineLater` is called. */
+  const timedChain = (ageInSeconds = 3600) => {
+    let time = Math.floor(Date.now() / 1000) - ageInSeconds
     const chain = new SimulatedChain({ timestampOf: () => time }).mine(10)
     return { chain, mineLater: () => void (time = Math.ceil(Date.now() / 1000) + 1) }
   }
@@ -193,6 +193,48 @@ describe("on a network that is not reading, the time of a change decides:", () =
       pay(BOB, 7)
       yield* untilClockReaches(chain)
       node.chain = chain
+      assert.deepStrictEqual(yield* server.settled, { customers: 100 })
+    }),
+  )
+
+  it.live("if its node gets each block minutes after it was mined", () =>
+    Effect.gen(function* () {
+      const { chain, mineLater } = timedChain(180)
+      const { start, pay, node } = yield* makeExchange({ chain, confirmations: 0 })
+      const server = yield* start()
+      node.chain = chain.mine(1).fork()
+      pay(BOB, 100)
+      yield* waitForCheckpoint(server.runtime, "eth", node.chain.head.number)
+      yield* server.remove("customers", BOB)
+      mineLater()
+      pay(BOB, 7)
+      yield* untilClockReaches(chain)
+      node.chain = chain
+      assert.deepStrictEqual(yield* server.settled, { customers: 100 })
+    }),
+  )
+
+  it.live("but no longer once its node is back, however long the head was asked for in vain", () =>
+    Effect.gen(function* () {
+      const { chain, mineLater } = timedChain()
+      const { start, pay } = yield* makeExchange({ chain, confirmations: 0 })
+      const live = yield* Clock.Clock
+      let isBehind = true
+      // All shorter pauses are hurried, so that the network soon reaches its longest one.
+      const sleep = (duration: Duration.Duration) => {
+        const ms = Duration.toMillis(duration)
+        return live.sleep(isBehind && ms >= 200 && ms < 10_000 ? Duration.millis(ms / 3) : duration)
+      }
+      const clock = Object.create(live, { sleep: { value: sleep } })
+      const server = yield* Effect.provideService(start(), Clock.Clock, clock)
+      yield* server.add("customers", CAROL)
+      isBehind = false
+      mineLater()
+      pay(BOB, 100)
+      yield* untilClockReaches(chain)
+      yield* server.caughtUp
+      yield* server.remove("customers", BOB)
+      pay(BOB, 7)
       assert.deepStrictEqual(yield* server.settled, { customers: 100 })
     }),
   )
