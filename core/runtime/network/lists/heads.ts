@@ -67,7 +67,7 @@ const arrivedLate = ({ poll, timedHead }: SourceReports): boolean => {
 
 /**
  * Bounds the heads of earlier changes by the times of the blocks up to `to`. It leaves out the changes of which those times
- * tell nothing, and gives null to those that are newer than every block.
+ * tell nothing, and gives null to those that may be newer than every block of the node.
  */
 const boundsByTime = Effect.fnUntraced(function* (
   { source: { blockAt }, sinceMargin }: RunningSource,
@@ -84,14 +84,18 @@ const boundsByTime = Effect.fnUntraced(function* (
     },
     Effect.retry({ schedule: backoffSchedule(250, 2000), times: 3 }),
   )
-  const { time, minedAt = time } = yield* cached(to)
+  const newest = yield* Effect.orElseSucceed(cached(to), () => null)
+  if (newest === null) {
+    if (mayLackBlocks) for (const { seq } of changes) bounds.set(seq, null)
+    return bounds
+  }
+  const { time, minedAt = time } = newest
   const ageMs = (yield* Clock.currentTimeMillis) - (time ?? 0)
   if (ageMs < -AHEAD_MS || ageMs > HEAD_AGE.credibleMs) return bounds
-  for (const { seq, changedAt, unreadFrom } of changes) {
-    if (mayLackBlocks && minedAt! < Math.floor(changedAt / 1000) * 1000) {
-      bounds.set(seq, null)
-      continue
-    }
+  for (const { seq, changedAt } of changes) {
+    if (mayLackBlocks && minedAt! < Math.floor(changedAt / 1000) * 1000) bounds.set(seq, null)
+  }
+  const search = Effect.fnUntraced(function* ({ seq, changedAt, unreadFrom }: HeadlessMark) {
     const firstFrom = (ms: number) => firstRecentBlock(cached, ms, { from: Math.min(unreadFrom, to), to })
     // The chain's clock may lag by as much as its head is old, and it may be ahead of ours.
     const earliest = yield* firstFrom(changedAt - Math.max(0, ageMs))
@@ -100,7 +104,10 @@ const boundsByTime = Effect.fnUntraced(function* (
       minHead: Math.max(-1, (earliest?.primary ?? to) - 1 - sinceMargin),
       maxHead: after === null ? latest : after.primary - 1,
     })
-  }
+  })
+  // The node lacks no block from before these changes, so its head is high enough if the search fails, as in pruned blocks.
+  const searchable = changes.filter(({ seq }) => !bounds.has(seq))
+  yield* Effect.orElseSucceed(Effect.forEach(searchable, search), () => [])
   return bounds
 })
 
@@ -156,9 +163,7 @@ export const makeHeadFinder = Effect.fnUntraced(function* (
     const late = changes.filter(({ seq }) => !isExact(seq))
     const to = late.length > 0 && readsOnlyFinalized() ? confirmed : latest
     const searched = contested(catalog.lists, network, late)
-    const byTime = yield* boundsByTime(running, searched, { to, latest, mayLackBlocks }).pipe(
-      Effect.orElseSucceed(() => new Map<number, Bounds>()),
-    )
+    const byTime = yield* boundsByTime(running, searched, { to, latest, mayLackBlocks })
     const found = changes.filter(({ seq }) => byTime.get(seq) !== null)
     const heads = found.map(({ seq }): ListHeads => {
       const { minHead, maxHead } = byTime.get(seq) ?? { minHead: isExact(seq) ? latest : -1, maxHead: latest }

@@ -214,6 +214,26 @@ describe("on a network that is not reading, the time of a change decides:", () =
     }),
   )
 
+  it.live("if its node lacks blocks, and at first fails to tell the time of its newest", () =>
+    Effect.gen(function* () {
+      const { chain, mineLater } = timedChain(180)
+      const { start, pay, node } = yield* makeExchange({ chain, confirmations: 0 })
+      const server = yield* start()
+      node.chain = chain.mine(1).fork()
+      pay(BOB, 100)
+      yield* waitForCheckpoint(server.runtime, "eth", node.chain.head.number)
+      node.fault = (method, [block]) =>
+        method === "eth_getBlockByNumber" && block !== "latest" ? { result: null } : undefined
+      yield* server.remove("customers", BOB)
+      node.fault = () => undefined
+      mineLater()
+      pay(BOB, 7)
+      yield* untilClockReaches(chain)
+      node.chain = chain
+      assert.deepStrictEqual(yield* server.settled, { customers: 100 })
+    }),
+  )
+
   it.live("but no longer once its node is back, however long the head was asked for in vain", () =>
     Effect.gen(function* () {
       const { chain, mineLater } = timedChain()
