@@ -43,6 +43,13 @@ const MARK = `INSERT INTO list_marks (network, seq, adds_from, removes_from, sin
     CASE p.caught_up WHEN 1 THEN CAST(? AS bigint) END, CAST(? AS integer)
   FROM networks n LEFT JOIN pipelines p ON p.network = n.id CROSS JOIN list_entries e WHERE n.id = ? AND e.seq > ?`
 
+/** Marks new entries on a network that does not use their list, and so reads nothing again. It only needs their head. */
+const SIBLING_MARK = `INSERT INTO list_marks (network, seq, adds_from, removes_from, is_open, changed_at, is_backdated)
+  SELECT p.network, e.seq, COALESCE(p.minted_primary + CASE p.minted_secondary WHEN ${MAX_SECONDARY} THEN 1 ELSE 0 END, 0),
+    COALESCE(p.minted_primary + 1, 0), 0, CAST(? AS bigint), CAST(? AS integer)
+  FROM networks n JOIN pipelines p ON p.network = n.id CROSS JOIN list_entries e
+  WHERE n.id = ? AND p.caught_up = 1 AND e.seq > ?`
+
 const FIXED_MARK = `INSERT INTO list_marks (network, seq, adds_from, removes_from, is_open)
   SELECT n.id, e.seq, CAST(? AS bigint), CAST(? AS bigint), 1
   FROM networks n CROSS JOIN list_entries e WHERE n.id = ? AND e.seq > ? AND e.kind = ?`
@@ -118,7 +125,7 @@ export const changeLists = async (
     change?.recordsHeadOn?.includes(network) ? now : null
   // Removals come first, so that a value which moves is never seen in both lists.
   for (const change of lists.toSorted((a, b) => Math.sign(b.remove.length) - Math.sign(a.remove.length))) {
-    const { id, add, remove, networks, heads, since = null, isNew, isSeed } = change
+    const { id, add, remove, networks, recordsHeadOn = [], heads, since = null, isNew, isSeed } = change
     if (isNew) await append(id, "create")
     const before = seq
     await appendValues(id, isSeed ? "seed" : "add", add)
@@ -128,6 +135,9 @@ export const changeLists = async (
       const head = heads?.get(network)
       if (head === undefined) await execute(em, MARK, since, changedAt(change, network), isBackdated, network, before)
       else await markAfterHead(network, head, before)
+    }
+    for (const network of isNew ? [] : recordsHeadOn) {
+      if (!networks.includes(network)) await execute(em, SIBLING_MARK, now, isBackdated, network, before)
     }
   }
   for (const { list, from, to, next } of inheritances) {

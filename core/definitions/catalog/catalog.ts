@@ -35,7 +35,10 @@ export class Catalog {
     (entry, fields) => this.overlaps.repetitionIn(entry, fields),
   )
   readonly overlaps: Overlaps
-  readonly lists: Lists = new Lists((network) => this.totals.get(network)?.listsOfRecipients.keys() ?? [])
+  readonly lists: Lists = new Lists((network) => {
+    const networks = [network, ...this.siblingsOf(network)]
+    return new Set(networks.flatMap((id) => [...(this.totals.get(id)?.listsOfRecipients.keys() ?? [])]))
+  })
   readonly routes = makeRoutes()
   readonly silences = makeSilences((monitor) => this.servedBy(monitor))
   readonly watches = new WatchTable()
@@ -53,6 +56,7 @@ export class Catalog {
   /** Whether a sink is a destination. It is asked each time, because a sink's module or its plugin may change. */
   readonly isDestination: (sink: string) => boolean
   readonly servedBy: ServedBy
+  readonly #isOneChain: (a: NetworkDefinition, b: NetworkDefinition) => boolean
   readonly #totals = new Map<string, MonitorTotals>()
   /** The changes of routes that the totals reflect. */
   #countedRoutes = 0
@@ -60,7 +64,9 @@ export class Catalog {
   constructor(
     isDestination: (sink: string) => boolean,
     sourceOf?: (network: NetworkDefinition) => SourcePlugin | undefined,
+    isOneChain: (a: NetworkDefinition, b: NetworkDefinition) => boolean = () => false,
   ) {
+    this.#isOneChain = isOneChain
     this.servedBy = (monitor) => {
       const network = this.networks.get(monitor.network)?.definition
       return servedBy(monitor, this.watches.ownersOf(monitor.id), network && sourceOf?.(network))
@@ -95,6 +101,15 @@ export class Catalog {
       for (const entry of this.monitors.values()) this.#count(entry, 1)
     }
     return this.#totals
+  }
+
+  /** The other networks that are known to read a network's chain. */
+  siblingsOf(network: string): ReadonlyArray<string> {
+    const own = this.networks.get(network)?.definition
+    if (own === undefined) return NONE
+    return [...this.networks].flatMap(([id, { definition }]) =>
+      id !== network && this.#isOneChain(own, definition) ? [id] : [],
+    )
   }
 
   monitorsOf(network: string): ReadonlyArray<MonitorEntry> {

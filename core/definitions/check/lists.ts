@@ -23,11 +23,17 @@ const usesOf = ({ stored, active }: MonitorEntry): ReadonlyArray<MonitorUse> =>
 export const listsInUseBy = (monitor: MonitorEntry): ReadonlySet<string> =>
   new Set(monitor.stored.definition.enabled ? usesOf(monitor).map(({ list }) => list) : [])
 
+const partiesIn = ({ active }: MonitorEntry) => Result.getOrUndefined(active)?.compiled.lists?.parties
+
+const hasRecipients = (entry: MonitorEntry) => [...(partiesIn(entry)?.values() ?? [])].includes("recipients")
+
+const networkOf = ({ stored }: MonitorEntry): string => stored.definition.network
+
 /**
  * Indexes monitors by the lists that they use. One that does not compile here may compile in another process, so it
  * counts if its definition contains the list's id.
  */
-export const usersAmong = (monitors: Iterable<MonitorEntry>) => {
+export const usersAmong = (catalog: Catalog, monitors: Iterable<MonitorEntry> = catalog.monitors.values()) => {
   const all = [...monitors]
   const byList = Map.groupBy(
     all.flatMap((entry) => usesOf(entry).map((use) => ({ use, entry }))),
@@ -39,6 +45,7 @@ export const usersAmong = (monitors: Iterable<MonitorEntry>) => {
       const { selector, predicate, gate } = entry.stored.definition
       return { entry, text: JSON.stringify([selector, predicate, gate]) }
     })
+  const withRecipients = new Set(all.filter(hasRecipients).map(networkOf))
   return (id: string) => {
     const found = byList.get(id) ?? []
     const entries = [...found, ...broken.filter(({ text }) => text.includes(id))].map(({ entry }) => entry)
@@ -46,10 +53,15 @@ export const usersAmong = (monitors: Iterable<MonitorEntry>) => {
     const withParties = entries.filter(
       ({ active }) => Result.isFailure(active) || active.success.compiled.lists!.parties.has(id),
     )
+    // A recipient may be moving to or from a ledger on another network of the chain.
+    const paidOn = new Set(entries.filter((entry) => partiesIn(entry)?.get(id) === "recipients").map(networkOf))
+    const siblings = [...paidOn].flatMap((network) => catalog.siblingsOf(network))
     return {
       monitors: [...new Set(users.map((user) => user.id))],
       networks: [...new Set(users.map(({ network }) => network))],
-      recordsHeadOn: [...new Set(withParties.map(({ stored }) => stored.definition.network))],
+      recordsHeadOn: [
+        ...new Set([...withParties.map(networkOf), ...siblings.filter((other) => withRecipients.has(other))]),
+      ],
       uses: found.map(({ use }) => use),
     }
   }
@@ -140,7 +152,7 @@ export const checkLists = Effect.fnUntraced(function* (
   const put = monitors.map((entry) => [entry.stored.definition.id, entry] as const)
   const future = new Map(inputs.length === 0 ? [] : [...catalog.monitors, ...put])
   for (const id of context.deletedMonitors) future.delete(id)
-  const usersOf = usersAmong(future.values())
+  const usersOf = usersAmong(catalog, future.values())
   const ids = new Set(inputs.map((input) => (Predicate.hasProperty(input, "id") ? input.id : undefined)))
   for (const [index, input] of inputs.entries()) {
     const checked = yield* checkList(context, usersOf, input)

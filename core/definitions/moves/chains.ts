@@ -40,6 +40,13 @@ export const mayBeOneChain = (a: string | null | undefined, b: string | null | u
 export const areSiblings = (plugins: Plugins["Service"], a: NetworkDefinition, b: NetworkDefinition): boolean =>
   a.id !== b.id && a.module === b.module && mayBeOneChain(namedChainOf(plugins, a), namedChainOf(plugins, b))
 
+/** Whether the configs of two networks name the same chain, so that their primaries are the same blocks. */
+export const nameOneChain = (plugins: Plugins["Service"], a: NetworkDefinition, b: NetworkDefinition): boolean => {
+  if (a.module !== b.module) return false
+  const chain = namedChainOf(plugins, a)
+  return chain != null && chain === namedChainOf(plugins, b)
+}
+
 /** Like `namedChainOf`, but asks the nodes if the config names no chain. */
 export const findChain = (parts: MoveParts, network: NetworkDefinition): Effect.Effect<string | null | undefined> => {
   const named = namedChainOf(parts.plugins, network)

@@ -111,7 +111,7 @@ export const usesOfDeleted = (
   const watches = [...catalog.watches.all.values(), ...set.watches].map(({ definition }) => definition)
   for (const { id, addresses } of remaining("watch", watches, (watch) => watch.id))
     note(`watch ${id}`, "network", [...new Set(addresses.map(({ network }) => network))])
-  const usersOf = usersAmong(monitors)
+  const usersOf = usersAmong(catalog, monitors)
   for (const list of deleted.list) for (const id of usersOf(list).monitors) note(`monitor ${id}`, "list", [list])
   return [...Map.groupBy(uses, ({ used }) => used)].map(([used, same]) => {
     const users = firstFew(

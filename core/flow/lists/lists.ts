@@ -25,7 +25,7 @@ export class Lists {
   readonly changed = new Signal()
   /** Notified when a network of this process has found the heads of some entries. */
   readonly headsFound = new Signal()
-  /** The ids of the lists whose members are the recipients of a network's enabled payment monitors. */
+  /** The ids of the lists whose members are the recipients of the enabled payment monitors on a network's chain. */
   readonly recipientsOn: (network: string) => Iterable<string>
 
   constructor(recipientsOn: Lists["recipientsOn"] = () => []) {

@@ -69,7 +69,7 @@ export class MonitorLists implements ListScope {
     this.#payments = { network, filters }
   }
 
-  /** Finds a text in the other lists of recipients of the monitor's network. */
+  /** Finds a text in the other lists of recipients on the monitor's chain. */
   #elsewhere({ list: id, encode }: ListUse, text: string) {
     const found: Array<readonly [List, number]> = []
     for (const other of this.#lists.recipientsOn(this.#payments!.network)) {

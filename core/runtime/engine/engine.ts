@@ -38,6 +38,7 @@ import { applyProgress } from "../../definitions/catalog/resource-sync.ts"
 import { type Deleted, NOTHING_DELETED } from "../../definitions/seeds/prune.ts"
 import { makeSinkPauses } from "../../definitions/sinks/sink-pauses.ts"
 import { pluginOfNetwork } from "../../definitions/catalog/network-plugin.ts"
+import { nameOneChain } from "../../definitions/moves/chains.ts"
 import { makeSinkRegistry, type SinkRegistry } from "../../definitions/sinks/sink-registry.ts"
 import { makeSecondarySources, type SecondarySources } from "../network/secondary-sources.ts"
 import { makeSupervisor, type Supervisor } from "../network/supervisor.ts"
@@ -152,7 +153,11 @@ const makeEngine = Effect.fnUntraced(function* (settings: EngineSettings, public
     const module = sinks.get(id)?.definition.module
     return module !== undefined && plugins.sink(module)?.destination === true
   }
-  const catalog: Catalog = new Catalog(isDestination, (network) => pluginOfNetwork(plugins, network))
+  const catalog: Catalog = new Catalog(
+    isDestination,
+    (network) => pluginOfNetwork(plugins, network),
+    (a, b) => nameOneChain(plugins, a, b),
+  )
   const sinks = yield* makeSinkRegistry(storage.outbox?.standIn).pipe(Scope.provide(scope))
   const messages = catalogMessages(catalog, plugins, storage, publicUrl)
   const holder = makeHolder()

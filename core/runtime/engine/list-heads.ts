@@ -1,12 +1,9 @@
 import { Clock, Effect } from "effect"
-import { HEAD_WAIT_MS } from "../../storage/operations/lists.ts"
+import { HEAD_POLL, HEAD_WAIT_MS } from "../../storage/operations/lists.ts"
 import type { EngineParts } from "./apply.ts"
 
 /** How many of the newest entries of the lists' log are looked at. */
 const RECENT_ENTRIES = 100
-
-/** How often to look for heads that another process has found. */
-const POLL = "50 millis"
 
 /**
  * Waits until the networks' owners have found the heads of the changes of lists so far, so that a block which is mined next
@@ -22,7 +19,7 @@ export const untilListHeadsFound = Effect.fnUntraced(
       const times = yield* storage.headlessSince(networks, seq - RECENT_ENTRIES, seq)
       const now = yield* Clock.currentTimeMillis
       if (times.every((since) => now - since >= HEAD_WAIT_MS)) return
-      yield* Effect.timeoutOption(found, POLL)
+      yield* Effect.timeoutOption(found, HEAD_POLL)
     }
   },
   // The change is stored, so it must not seem to have failed.

@@ -137,7 +137,7 @@ export const makeListCommands = Effect.fnUntraced(function* (
 
   const putList = Effect.fn("Resources.putList")(function* (input: unknown, ifRevision: string | undefined) {
     yield* sync
-    const checked = yield* checkList({ catalog, plugins, isSeed: false }, usersAmong(catalog.monitors.values()), input)
+    const checked = yield* checkList({ catalog, plugins, isSeed: false }, usersAmong(catalog), input)
     if (Result.isFailure(checked)) {
       const resource = Predicate.hasProperty(input, "id") ? `list "${String(input.id)}"` : "the list"
       return yield* new Refused({ resource, problems: firstProblems(checked.failure) })
@@ -162,7 +162,7 @@ export const makeListCommands = Effect.fnUntraced(function* (
     if (contradiction !== null) return yield* refuse(contradiction)
     const { add = [], remove = [], since, afterHead, moveTo } = decoded.success
     const target = moveTo === undefined ? undefined : { id: moveTo, list: yield* known(moveTo) }
-    const usersOf = usersAmong(catalog.monitors.values())
+    const usersOf = usersAmong(catalog)
     const rulesOf = (id: string) => ({
       uses: usersOf(id).uses,
       addresses: addressFormatsOf(plugins),
@@ -235,7 +235,7 @@ export const makeListCommands = Effect.fnUntraced(function* (
 
   const deleteList = Effect.fn("Resources.deleteList")(function* (id: string) {
     yield* known(id)
-    const { monitors } = usersAmong(catalog.monitors.values())(id)
+    const { monitors } = usersAmong(catalog)(id)
     if (monitors.length > 0) {
       const reason = `list "${id}" is used by the monitors ${monitors.join(", ")}; remove it from them first`
       return yield* new Conflict({ reason })

@@ -16,7 +16,10 @@ export interface ListChange {
   readonly since?: number
   /** By network: the head after which the whole change counts. Elsewhere, it counts from what is not committed. */
   readonly heads?: ReadonlyMap<string, number>
-  /** The networks that record their head at the change, because a payment monitor has recipients or senders in the list. */
+  /**
+   * The networks that record their head at the change, because a payment monitor has recipients or senders in the list. For
+   * recipients, they include the other networks of that chain to or from whose ledgers a value may move.
+   */
   readonly recordsHeadOn?: ReadonlyArray<string>
   /** The change fails with `StaleResources` unless this is the newest entry of the list. */
   readonly revision?: number
@@ -80,6 +83,9 @@ export interface ListHeads {
 
 /** How long the caller of a change waits for its head. */
 export const HEAD_WAIT_MS = 5000
+
+/** How often to look for heads that another process has found. */
+export const HEAD_POLL = "50 millis"
 
 export const isFixed = ({ addsFrom, removesFrom }: ListMark): boolean => addsFrom > removesFrom
 

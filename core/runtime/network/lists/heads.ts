@@ -13,7 +13,10 @@
  * For example, an address is removed at 12:00:05, while its network is paused. At 13:00 the head is block 400. Block 100 is
  * from 12:00:00 and block 101 from 12:00:12, so the address keeps the blocks up to 100.
  *
- * Invariant: the highest head is never below what the source has emitted, so it changes no batch that is already matched.
+ * Networks of one chain copy some heads from each other instead (see sibling-heads.ts).
+ *
+ * Invariant: for a list that the network uses, the highest head is never below what the source has emitted, so it changes
+ * no batch that is already matched.
  */
 import { Clock, Effect, Semaphore } from "effect"
 import { backoff, backoffSchedule } from "../../../base/backoff.ts"
@@ -31,6 +34,7 @@ import { lastWhole, type SourceReports } from "../lag/reports.ts"
 import { AHEAD_MS } from "../late-start.ts"
 import type { RunningSource } from "../network-condition.ts"
 import { SupervisedNetwork } from "../supervised-network.ts"
+import { makeSiblingHeads } from "./sibling-heads.ts"
 
 /** The longest that a node which hangs can hold up a batch. */
 const ASK_TIMEOUT = "30 seconds"
@@ -138,6 +142,7 @@ export const makeHeadFinder = Effect.fnUntraced(function* (
   const { network, owner, storage } = yield* OwnedNetwork
   const { catalog } = yield* SupervisedNetwork
   const plugins = yield* Plugins
+  const siblings = yield* makeSiblingHeads
   const lock = Semaphore.makeUnsafe(1)
   /** The newest change whose caller may have returned before the head was asked for. */
   let lastLate = marks.revision
@@ -150,12 +155,21 @@ export const makeHeadFinder = Effect.fnUntraced(function* (
     return catalog.monitorsOf(network).some((entry) => paymentScopeOf(plugins, definition, entry)?.readsOnlyFinalized)
   }
 
-  const findHeads = Effect.gen(function* () {
-    const changes = [...marks.headless.values()]
+  const store = Effect.fnUntraced(function* (heads: ReadonlyArray<ListHeads>) {
+    if (heads.length === 0) return
+    yield* storage.putListHeads(owner, heads)
+    marks.setHeads(heads)
+    catalog.lists.headsFound.notify()
+  })
+
+  const findHeadsOf = Effect.fnUntraced(function* (headless: ReadonlyArray<HeadlessMark>) {
+    yield* store(yield* siblings.headsOf(headless, emitted))
+    const changes = headless.filter(({ seq }) => marks.headless.has(seq))
     if (changes.length === 0) return
+    const [oldest] = marks.headless.values()
     const { latest, confirmed } = yield* askHead(running)
     // Callers stop waiting when the oldest change has waited in vain.
-    const isInTime = (yield* Clock.currentTimeMillis) - changes[0]!.changedAt < HEAD_WAIT_MS
+    const isInTime = (yield* Clock.currentTimeMillis) - oldest!.changedAt < HEAD_WAIT_MS
     const { reports } = running
     const mayLackBlocks = !isInTime || arrivedLate(reports) || (reports.isStuck && latest === reports.head)
     if (mayLackBlocks) lastLate = Math.max(lastLate, changes.at(-1)!.seq)
@@ -169,14 +183,20 @@ export const makeHeadFinder = Effect.fnUntraced(function* (
       const { minHead, maxHead } = byTime.get(seq) ?? { minHead: isExact(seq) ? latest : -1, maxHead: latest }
       return { seq, minHead, maxHead: Math.max(maxHead, emitted) }
     })
-    yield* storage.putListHeads(owner, heads)
-    marks.setHeads(heads)
-    catalog.lists.headsFound.notify()
-  }).pipe(
-    Effect.catchTag(["SourceUnavailable", "SourceRefused"], ({ reason }) =>
-      Effect.logDebug(`the head at a change of a list is still unknown: ${reason}`),
-    ),
-  )
+    yield* store(heads)
+  })
+
+  const findHeads = Effect.gen(function* () {
+    const changes = [...marks.headless.values()]
+    // The network's own lists come first, so that two networks do not wait for each other.
+    for (const some of [changes.filter(siblings.isOwn), changes.filter((change) => !siblings.isOwn(change))]) {
+      yield* findHeadsOf(some).pipe(
+        Effect.catchTag(["SourceUnavailable", "SourceRefused"], ({ reason }) =>
+          Effect.logDebug(`the head at a change of a list is still unknown: ${reason}`),
+        ),
+      )
+    }
+  })
 
   /** Records, once, that the network has read all confirmed blocks. Changes before that record no head. */
   const noteReadUpTo = Effect.fnUntraced(function* (primary: number) {

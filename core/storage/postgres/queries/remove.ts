@@ -139,7 +139,7 @@ const release = async (em: EntityManager, changes: ResourceChanges, now: number)
     ...definitions.map(({ network }) => network),
     ...deleteNetworks,
     ...[...(changes.startRereads ?? []), ...(changes.cancelRereads ?? [])].map(({ network }) => network),
-    ...(changes.lists ?? []).flatMap(({ networks }) => networks),
+    ...(changes.lists ?? []).flatMap(({ networks, recordsHeadOn = [] }) => [...networks, ...recordsHeadOn]),
     ...(monitors.length > 0 ? await networksOf(em, monitors) : []),
   ]
   // The deletion of a sink ends the backfills that name it, on any network.

@@ -55,6 +55,8 @@ interface Options extends Program {
   readonly confirmations?: number
   readonly storage?: Layer.Layer<Storage, unknown>
   readonly chain?: SimulatedChain
+  /** Adds the network `second`, which has a node of its own. By default it reads the same chain. */
+  readonly second?: { readonly confirmations?: number; readonly chain?: SimulatedChain; readonly chainId?: number }
 }
 
 export const makeExchange = Effect.fnUntraced(function* (options: Options = {}) {
@@ -63,6 +65,13 @@ export const makeExchange = Effect.fnUntraced(function* (options: Options = {}) 
   const storage = options.storage ?? layerSqlite({ path: yield* databaseFile })
   const { sink, balances } = makeLedgers()
   const config = { chain_id: 1, url: node.url, confirmations, start: 1, poll_interval_ms: 20 }
+  const networks = [{ id: "eth", chain, node, config }]
+  if (options.second !== undefined) {
+    const second = { confirmations, chain, chainId: 1, ...options.second }
+    const own = yield* simulatedNode(second.chain)
+    const changed = { chain_id: second.chainId, url: own.url, confirmations: second.confirmations }
+    networks.push({ id: "second", chain: second.chain, node: own, config: { ...config, ...changed } })
+  }
 
   const launch = Effect.fnUntraced(function* (program: Program = {}) {
     const { lists, monitors = [depositsTo("customers"), depositsTo("company")] } = { ...options, ...program }
@@ -73,7 +82,7 @@ export const makeExchange = Effect.fnUntraced(function* (options: Options = {}) 
       storage: Layer.succeed(Storage, stored),
       plugins: [evmRpc],
       resources: {
-        networks: [{ id: "eth", module: "evm-rpc", config }],
+        networks: networks.map((one) => ({ id: one.id, module: "evm-rpc", config: one.config })),
         sinks: [sink],
         lists: Object.entries(members).map(([id, accounts]) => ({ id, values: addresses(...accounts) })),
         monitors,
@@ -83,7 +92,9 @@ export const makeExchange = Effect.fnUntraced(function* (options: Options = {}) 
     })
     const runtime = yield* Effect.provideService(Layer.buildWithScope(layer, scope), Metric.MetricRegistry, new Map())
     const resources = resourcesOf(runtime)
-    const caughtUp = Effect.suspend(() => waitForCheckpoint(runtime, "eth", chain.head.number - confirmations))
+    const caughtUp = Effect.forEach(networks, (one) =>
+      waitForCheckpoint(runtime, one.id, one.chain.head.number - one.config.confirmations),
+    )
     return {
       ...resources,
       runtime,
@@ -94,12 +105,14 @@ export const makeExchange = Effect.fnUntraced(function* (options: Options = {}) 
       caughtUp,
       /** Confirms all blocks, and returns the balances once nothing is left to read or to deliver. */
       settled: Effect.gen(function* () {
-        chain.mine(confirmations + 1)
+        for (const one of networks) one.chain.mine(one.config.confirmations + 1)
         yield* caughtUp
-        yield* waitFor("the changes are read", Effect.orDie(stored.listMarks(["eth"], 0, 1000)), (marks) =>
-          marks.every(({ isOpen, since }) => !isOpen && since === null),
-        )
-        yield* waitFor("all is delivered", Effect.orDie(stored.owedSinks("eth")), ({ length }) => length === 0)
+        for (const { id } of networks) {
+          yield* waitFor("the changes are read", Effect.orDie(stored.listMarks([id], 0, 1000)), (marks) =>
+            marks.every(({ isOpen, since }) => !isOpen && since === null),
+          )
+          yield* waitFor("all is delivered", Effect.orDie(stored.owedSinks(id)), ({ length }) => length === 0)
+        }
         return balances()
       }),
       stop: Scope.close(scope, Exit.void),
@@ -109,6 +122,7 @@ export const makeExchange = Effect.fnUntraced(function* (options: Options = {}) 
   return {
     chain,
     node,
+    secondNode: networks[1]?.node,
     balances,
     launch,
     /** Starts the program, and waits until it has read all confirmed blocks. */

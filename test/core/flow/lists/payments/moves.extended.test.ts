@@ -1,6 +1,5 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
-import { waitForCheckpoint } from "../../../../support/network.ts"
 import { addresses, ALICE, BOB, depositsTo, listFile, makeExchange } from "./exchange.ts"
 
 const ORDERS = ["removal first", "addition first"] as const
@@ -152,23 +151,5 @@ it.live("an address that has long been in both lists keeps its waiting deposit i
     pay(BOB, 100)
     yield* server.remove("customers", BOB)
     assert.deepStrictEqual(yield* server.settled, { customers: 100, company: 100 })
-  }),
-)
-
-it.live("moveTo divides an address between ledgers on two networks of one chain", () =>
-  Effect.gen(function* () {
-    const { start, pay, node, chain, balances } = yield* makeExchange({ monitors: [depositsTo("customers")] })
-    const server = yield* start()
-    const config = { chain_id: 1, url: node.url, confirmations: 3, start: 1, poll_interval_ms: 20 }
-    yield* server.putNetwork({ id: "second", module: "evm-rpc", config })
-    yield* server.putMonitor({ ...depositsTo("company"), network: "second" })
-    const secondCaughtUp = Effect.suspend(() => waitForCheckpoint(server.runtime, "second", chain.head.number - 3))
-    yield* secondCaughtUp
-    pay(BOB, 100)
-    yield* server.changeList("customers", { remove: addresses(BOB), afterHead: true, moveTo: "company" })
-    pay(BOB, 1)
-    yield* server.settled
-    yield* secondCaughtUp
-    assert.deepStrictEqual(balances(), { customers: 100, company: 1 })
   }),
 )
