@@ -75,8 +75,11 @@ describe("a sink that is down", () => {
       feed.fork(1, "x", [], [])
       yield* tried(2)
       yield* Scope.close(scope, Exit.void)
+      const emitted = feed.emitted
       const runtime = yield* startRuntime(options)
       yield* tried(3)
+      // The stored delivery is tried before the source runs, and a source notices only forks of what it has read.
+      yield* waitUntil("the source has read the old branch", () => feed.emitted > emitted)
       feed.fork(1, "y", [], [], [])
       yield* waitForCheckpoint(runtime, "test", 4)
       assert.deepStrictEqual(numbers, [1, 2, 3, 4])
