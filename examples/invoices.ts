@@ -49,7 +49,7 @@ const bank = { url: BANK_URL, keyLastsMs: 86_400_000, rejectsRepeats: false }
 const refund = Action.make({
   name: "refund",
   on: Refund,
-  calls: { payBack: Provider.post({ ...bank, name: "bank.refund", input: Excess }) },
+  calls: { payBack: Provider.post({ ...bank, name: "bank.refund", repeat: "keyed", input: Excess }) },
   run: ({ calls, event }) => calls.payBack(event.payload),
 })
 

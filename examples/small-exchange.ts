@@ -46,7 +46,7 @@ const bank = { url: BANK_URL, keyLastsMs: 86_400_000, rejectsRepeats: false }
 const pay = Action.make({
   name: "pay",
   on: Debited,
-  calls: { payOut: Provider.post({ ...bank, name: "bank.payout", input: Amount }) },
+  calls: { payOut: Provider.post({ ...bank, name: "bank.payout", repeat: "keyed", input: Amount }) },
   run: ({ em, calls, event: { payload } }) =>
     calls.payOut(payload).pipe(Effect.catchTag("ProviderRefused", () => add(em, payload.from, payload.value))),
 })

@@ -19,7 +19,7 @@ describe("a request's traceparent", () => {
       const pay = Action.make({
         name: "pay",
         on: Ordered,
-        calls: { pay: Provider.post({ name: "pay", url: bank.origin }) },
+        calls: { pay: Provider.post({ name: "pay", url: bank.origin, repeat: "keyed" }) },
         run: ({ event, calls }) => calls.pay(event.payload),
       })
       const services = yield* GraphqlServer.layer({

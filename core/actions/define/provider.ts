@@ -42,6 +42,7 @@ export const Provider = {
    *   url: "https://bank.example.com/payouts",
    *   input: Schema.Struct({ account: Schema.String, cents: Schema.Int }),
    *   // For a day, this bank answers a repeated idempotency key with its first answer.
+   *   repeat: "keyed",
    *   keyLastsMs: 86_400_000,
    *   rejectsRepeats: false,
    * })

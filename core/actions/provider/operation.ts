@@ -79,10 +79,16 @@ export const SHARED_OPERATION_KEYS: OptionKeys<Omit<Operation, "call" | "refusal
 
 export const OPERATION_KEYS: OptionKeys<Operation> = { ...SHARED_OPERATION_KEYS, refusal: true, call: true }
 
+const REPEAT_REQUIRED =
+  'is required; set it to "keyed" if the provider ignores a repeat with the same idempotency key, ' +
+  'to "safe" if the call changes nothing, and otherwise to "never"'
+
 export const operationProblems = (definition: Omit<Operation, "call">): ReadonlyArray<Problem> => {
   const { name, repeat, refusal, keyLastsMs, keyFormat, rejectsRepeats } = definition
   const problems = [...nameProblems(name)]
-  if (!["keyed", "safe", "never"].includes(repeat)) {
+  if (repeat === undefined) {
+    problems.push({ path: "repeat", message: REPEAT_REQUIRED })
+  } else if (!["keyed", "safe", "never"].includes(repeat)) {
     problems.push({ path: "repeat", message: `must be "keyed", "safe" or "never", not ${JSON.stringify(repeat)}` })
   }
   if (refusal !== undefined && !Schema.isSchema(refusal)) {
@@ -98,7 +104,7 @@ export const operationProblems = (definition: Omit<Operation, "call">): Readonly
     problems.push({ path: "rejectsRepeats", message: "must be true or false" })
   }
   for (const path of ["keyLastsMs", "needsNewKey", "rejectsRepeats"] as const) {
-    if (repeat !== "keyed" && definition[path] !== undefined) {
+    if (repeat !== undefined && repeat !== "keyed" && definition[path] !== undefined) {
       problems.push({ path, message: `applies only if repeat is "keyed"; remove it` })
     }
   }

@@ -22,10 +22,8 @@ export interface PostDefinition<In, Out> extends Pick<
   "name" | "keyLastsMs" | "keyFormat" | "rejectsRepeats"
 > {
   readonly url: string
-  /**
-   * The effect of repeating the request. Default: `keyed`, which requires that the provider supports idempotency keys.
-   */
-  readonly repeat?: Repeat
+  /** The effect of repeating the request. Choose `keyed` only if the provider's documentation promises idempotency keys. */
+  readonly repeat: Repeat
   /** The request's body. Default: any JSON. */
   readonly input?: Schema.Codec<In, any>
   /** The body of a 2xx response. Default: any JSON. */
@@ -140,7 +138,7 @@ export const post = <In = Schema.Json, Out = Schema.Json>(
   const {
     name,
     url,
-    repeat = "keyed",
+    repeat,
     input = Schema.Json as Schema.Codec<any>,
     output = Schema.Json as Schema.Codec<any>,
     headers = {},

@@ -58,7 +58,12 @@ describe("an unknown option", () => {
     ["EventType.make", "versions", "version", (extra) => EventType.make({ ...Asked, ...extra })],
     ["Match.of", "verison", "version", (extra) => Match.of("all", Schema.Any, extra)],
     ["Provider.operation", "key_format", "keyFormat", (extra) => Provider.operation({ ...lookup, ...extra })],
-    ["Provider.post", "repeats", "repeat", (extra) => Provider.post({ name: "a", url: "http://127.0.0.1", ...extra })],
+    [
+      "Provider.post",
+      "repeats",
+      "repeat",
+      (extra) => Provider.post({ name: "a", url: "http://127.0.0.1", repeat: "keyed", ...extra }),
+    ],
     ["a client", "poolsize", "poolSize", (extra) => fromKysely(unchecked({ withoutPlugins: () => {} }), extra)],
     ["EventStore.postgres", "joinRun", "joinRuns", (extra) => EventStore.postgres("postgres:///none", [], extra)],
     ["EventStore.layerRuntime", "joinRun", "joinRuns", (extra) => EventStore.layerRuntime({ entities, ...extra })],

@@ -99,6 +99,7 @@ describe("an answer that quotes the request leaks nothing", () => {
       const receiver = yield* startReceiver()
       const { call } = Provider.post({
         name: "pay",
+        repeat: "keyed",
         url: `${receiver.origin}/charges/${KEY}`,
         headers: { authorization: `Basic ${BASIC}` },
       })

@@ -111,7 +111,7 @@ describe("a test", () => {
     Effect.gen(function* () {
       const [real, own, folder] = [yield* startReceiver(), yield* startReceiver(), yield* temporaryFolder]
       const url = real.origin
-      const book = Provider.post({ name: "bank.book", url })
+      const book = Provider.post({ name: "bank.book", url, repeat: "keyed" })
       const sinks = [
         { id: "hook", module: "webhook", config: { url } },
         { id: "named", module: "webhook", config: { url } },

@@ -43,7 +43,7 @@ type Deposits = TypedMonitor<{ readonly value: bigint }>
 
 const Deposit = defineEntity({ name: "Deposit", properties: { id: p.text().primary(), amount: p.text() } })
 const Credited = EventType.make({ name: "credited", version: 1, schema: Schema.String })
-const book = Provider.post({ name: "bank.book", url: "http://127.0.0.1:1/book", input: Schema.String })
+const book = Provider.post({ name: "bank.book", url: "http://127.0.0.1:1/book", repeat: "keyed", input: Schema.String })
 
 /** @param outside the amounts that are credited outside the database */
 const programOf = (ledger: keyof typeof LEDGERS, on: Deposits, outside: Map<string, bigint>) => {

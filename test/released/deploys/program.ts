@@ -70,7 +70,7 @@ const paying = (names: Names) =>
     ...names,
     on: EVENTS.withdrawal,
     retry,
-    calls: { payOut: Provider.post({ name: "bank.payout", url: urls.bank, input: Amount }) },
+    calls: { payOut: Provider.post({ name: "bank.payout", url: urls.bank, repeat: "keyed", input: Amount }) },
     run: async ({ em, calls, event: { payload } }) => {
       await calls.payOut(payload)
       em.create(Entry, { ledger: "paid", item: payload.value, change: 1 })

@@ -108,7 +108,13 @@ const actions = [
     on: Debited,
     retry,
     calls: {
-      payOut: Provider.post({ name: "bank.payout", url: urls.bank, input: Amount, keyFormat: settings.keyFormat }),
+      payOut: Provider.post({
+        name: "bank.payout",
+        url: urls.bank,
+        repeat: "keyed",
+        input: Amount,
+        keyFormat: settings.keyFormat,
+      }),
     },
     run: async ({ em, calls, event: { payload } }) => {
       await calls.payOut(payload)

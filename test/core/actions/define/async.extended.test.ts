@@ -207,6 +207,7 @@ describe("a promise", () => {
       bank.next(respond(500), respond(418))
       const pay = Provider.post({
         name: "pay",
+        repeat: "keyed",
         url: bank.origin,
         isRefusal: async ({ status }) => status === 418,
         needsNewKey: async () => false,

@@ -10,6 +10,7 @@ const Amount = Schema.Struct({ amount: Schema.BigInt })
 const bank = Effect.map(startReceiver(), (receiver) => {
   const pay = Provider.post({
     name: "pay",
+    repeat: "keyed",
     url: `${receiver.origin}/pay`,
     input: Amount,
     output: Amount,
@@ -44,6 +45,7 @@ describe("Provider.post", () => {
       const receiver = yield* startReceiver()
       const { call } = Provider.post({
         name: "pay",
+        repeat: "keyed",
         url: receiver.origin,
         keyHeader: "Request-Id",
         isRefusal: ({ status }) => status === 404,

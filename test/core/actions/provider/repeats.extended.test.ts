@@ -29,7 +29,7 @@ const exchange = Effect.fnUntraced(function* (...answers: ReadonlyArray<Answer>)
     store: EventStore.layerRuntime({ entities, prepare }),
   }
   const post = (options: Partial<PostDefinition<Schema.Json, Schema.Json>> = {}) =>
-    Provider.post({ name: "payout", url: bank.origin, ...options })
+    Provider.post({ name: "payout", url: bank.origin, repeat: "keyed", ...options })
 
   /** Starts a release, which makes one attempt for each retry, and refunds after the errors that `refunds` accepts. */
   const release = Effect.fnUntraced(function* (

@@ -122,6 +122,7 @@ const operationsOf = ({ bankUrl, release, keyFormat }: ExchangeOptions) => {
   const keyed = (name: string) =>
     Provider.post({
       ...route(name),
+      repeat: "keyed",
       keyFormat,
       rejectsRepeats: name === "strict",
       keyLastsMs: KEY_LASTS_MS,

@@ -29,6 +29,7 @@ const write = Provider.post({
   url: `${RELAYER_URL}/contract/1/${TOKEN}/write`,
   headers: { authorization: `Bearer ${RELAYER_TOKEN}`, "x-backend-wallet-address": RELAYER_WALLET },
   keyHeader: "x-idempotency-key",
+  repeat: "keyed",
   keyLastsMs: 86_400_000,
   rejectsRepeats: false,
 })
