@@ -43,6 +43,7 @@ describe("the page Actions", () => {
     repeat: "never",
     input: Schema.String,
     output: Schema.Struct({ receipt: Schema.String, state: Schema.optionalKey(Schema.Literals(["paid", "pending"])) }),
+    refusal: Schema.Never,
     call: (invoice) => Effect.suspend(() => (sent.push(invoice), Effect.fail(new Error("no answer")))),
   })
   const book = () =>

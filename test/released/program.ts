@@ -13,7 +13,16 @@ import { resources } from "./resources.ts"
 
 export type Database = RuntimeOptions<unknown>["storage"]
 
-type ActionsExample = typeof import("./recorded/7fd116e/examples/actions.ts")
+type ActionsExample = typeof import("./recorded/c8cbbf5/examples/actions.ts")
+
+const { operation } = Provider
+
+/** Imports a release's example. Those before c8cbbf5 have no `refusal`, and get that upgrade step here. */
+const importExample = (release: Release): Promise<ActionsExample> => {
+  if (!isSince(release, "c8cbbf5"))
+    Object.assign(Provider, { operation: (definition: any) => operation({ refusal: Schema.Never, ...definition }) })
+  return import(recorded(release, "examples/actions.ts"))
+}
 
 /** While the clock hurries, it runs this many times as fast. Short sleeps keep their length, or polls would spin. */
 const HURRY = { speed: 20, leastSleepMs: 200 }
@@ -56,6 +65,7 @@ const makeActions = (failing: boolean, providerCalls: Array<string>) => {
       repeat,
       input: Schema.String,
       output: Schema.String,
+      refusal: Schema.Never,
       call: (input, { key }) =>
         Effect.suspend(() => {
           providerCalls.push(`${name} ${key}`)
@@ -88,7 +98,7 @@ export interface Options extends Pick<RuntimeOptions<unknown>, "storage" | "plug
 /** A program that embeds the package, with its node and its receivers. */
 export const startProgram = Effect.fnUntraced(function* (given: Options) {
   const { release, chain, date, actionsFail, secrets, plugins = [], actions, ...options } = given
-  const example: ActionsExample = yield* Effect.promise(() => import(recorded(release, "examples/actions.ts")))
+  const example = yield* Effect.promise(() => importExample(release))
   const laterPlugins = isSince(release, "b9a265bb")
     ? [(yield* Effect.promise(() => import("blockwatcher/plugins/http-json"))).default]
     : []

@@ -16,6 +16,7 @@ const send = Provider.operation({
   repeat: "never",
   input: Schema.String,
   output: Schema.Struct({ receipt: Schema.String, fee: Schema.BigInt }),
+  refusal: Schema.Never,
   call: () => Effect.fail(new Error("no answer")),
 })
 const refund = Action.make({

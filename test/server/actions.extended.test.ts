@@ -46,6 +46,7 @@ const program = () => {
     repeat: "never",
     input: Schema.String,
     output: Schema.Struct({ number: Schema.BigInt, at: Schema.String }),
+    refusal: Schema.Never,
     call: () => Effect.suspend(() => Effect.fail(new Error(`no answer to ${++state.sent}`))),
   })
   const pays = Action.make({

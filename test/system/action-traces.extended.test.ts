@@ -22,6 +22,7 @@ const chainOfActions = (provider: string) => {
     repeat: "keyed",
     input: Schema.BigInt,
     output: Schema.Null,
+    refusal: Schema.Never,
     call: (amount, { key, headers }) =>
       Effect.as(
         Effect.tryPromise(() =>

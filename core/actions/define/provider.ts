@@ -24,6 +24,7 @@ export const Provider = {
    *   input: Schema.String,
    *   output: Schema.String,
    *   repeat: "never",
+   *   refusal: Schema.Never,
    *   call: (address) => mailer.sendReceipt(address),
    * })
    * ```

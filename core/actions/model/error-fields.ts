@@ -36,7 +36,7 @@ export const nestedFields = (error: unknown): ReadonlyArray<Field> => {
  * The names of fields that hold an HTTP status, such as `status`, `httpStatusCode` or `error_code`, but not
  * `postal_code`.
  */
-export const STATUS_NAME = /^(http|error|response)?_?(status|code|status_?code)$/i
+const STATUS_NAME = /^(http|error|response)?_?(status|code|status_?code)$/i
 
 /** The fields that hold a status from 400 to 599. */
 export const statusesAmong = (fields: ReadonlyArray<Field>): ReadonlyArray<readonly [name: string, status: number]> =>

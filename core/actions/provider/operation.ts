@@ -30,15 +30,9 @@ export interface Operation<In = any, Out = any, E = any, R = any> {
   /** The schema of the result, which is recorded as JSON. A rerun gets it instead of calling again. */
   readonly output: Schema.Codec<Out, any>
   /**
-   * The errors with which the provider finally declines a call. They are recorded and replayed like results. Without
-   * this schema, the runtime guesses for a `keyed` call whether an error that the action handles is a refusal. That
-   * has three dangers:
-   *
-   * - An error that your own code creates counts as a refusal, unless it suggests a timeout or a 5xx. If the provider paid
-   *   anyway, a fallback pays a second time. So keep the SDK's error as the `cause` of your error.
-   * - If the action catches an error and makes no other call, its writes are committed, although the provider may have paid.
-   * - If a rerun changes the arguments of an unanswered call, the delivery is not parked, and the call is sent again with
-   *   the same key.
+   * The errors with which the provider finally declines a call, or `Schema.Never` if there are none. They are recorded
+   * and replayed like results. No other error is a refusal, so list only those that prove that nothing was paid. It is
+   * required unless `repeat` is `safe`.
    */
   readonly refusal?: Schema.Codec<any, any> | undefined
   /** How long the provider remembers a key. After that, an unanswered call is parked as `outcome_unknown`. */
@@ -83,6 +77,10 @@ const REPEAT_REQUIRED =
   'is required; set it to "keyed" if the provider ignores a repeat with the same idempotency key, ' +
   'to "safe" if the call changes nothing, and otherwise to "never"'
 
+const REFUSAL_REQUIRED =
+  'is required unless repeat is "safe"; set it to the schema of the errors with which the provider declines a call, ' +
+  "or to Schema.Never if there are none"
+
 export const operationProblems = (definition: Omit<Operation, "call">): ReadonlyArray<Problem> => {
   const { name, repeat, refusal, keyLastsMs, keyFormat, rejectsRepeats } = definition
   const problems = [...nameProblems(name)]
@@ -90,6 +88,9 @@ export const operationProblems = (definition: Omit<Operation, "call">): Readonly
     problems.push({ path: "repeat", message: REPEAT_REQUIRED })
   } else if (!["keyed", "safe", "never"].includes(repeat)) {
     problems.push({ path: "repeat", message: `must be "keyed", "safe" or "never", not ${JSON.stringify(repeat)}` })
+  }
+  if (refusal === undefined && repeat !== "safe") {
+    problems.push({ path: "refusal", message: REFUSAL_REQUIRED })
   }
   if (refusal !== undefined && !Schema.isSchema(refusal)) {
     problems.push({ path: "refusal", message: "must be a schema, such as a Schema.TaggedError class" })
@@ -111,13 +112,16 @@ export const operationProblems = (definition: Omit<Operation, "call">): Readonly
   return problems
 }
 
+/** An operation that changes something must declare its refusals. */
+type DeclaresRefusal = { readonly repeat: "safe" } | { readonly refusal: Schema.Codec<any, any> }
+
 export const operation = <In, InI, Out, OutI, E = unknown, R = never>(
   definition: Omit<Operation<In, Out, E, R>, "call"> & {
     /** Makes the call. A promise fails by rejecting with the error. */
     readonly call: (input: In, options: CallOptions) => Effect.Effect<Out, E, R> | PromiseLike<NoInfer<Out>>
     readonly input: Schema.Codec<In, InI>
     readonly output: Schema.Codec<Out, OutI>
-  },
+  } & DeclaresRefusal,
 ): Operation<In, Out, E, R> => {
   refuseInvalid(`provider operation "${definition.name}"`, [
     ...operationProblems(definition),

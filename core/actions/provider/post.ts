@@ -11,7 +11,7 @@ import { payloadProblems } from "../model/payload-problems.ts"
 import { isKeyInUse, isRateLimit } from "./codes.ts"
 import { describeResponse, NothingDone, ProviderFailed, ProviderRefused, type ProviderResponse } from "./error.ts"
 import { type CallOptions, type Operation, operationProblems, type Repeat, SHARED_OPERATION_KEYS } from "./operation.ts"
-import { answeredStatuses } from "./uncertain.ts"
+import { answeredStatuses } from "./rejection.ts"
 
 /**
  * A JSON POST. It follows no redirects, and the egress policy does not apply, because the program sets the URL. The

@@ -34,8 +34,7 @@ export const nextStep = (
   const { operation, place } = request
   if (known?.state === "intent") {
     // The provider refuses other arguments under a used key, which must not be recorded as the call's refusal.
-    const isRepeat = operation.refusal === undefined ? known.operation === operation.name : isSameCall(known, request)
-    if (!isRepeat) return unknownOutcome(known, difference(known, request))
+    if (!isSameCall(known, request)) return unknownOutcome(known, difference(known, request))
     if (operation.repeat === "never") return unknownOutcome(known)
   } else if (known !== undefined && known.result !== NO_RESULT) {
     const isBinding = known.state === "done" || later.length > 0
@@ -74,6 +73,3 @@ const KEY_MARGIN = { share: 0.1, maxMs: 300_000 }
 
 export const hasKeyExpired = ({ keyLastsMs }: Operation, { sentAt }: RecordedCall, now: number): boolean =>
   keyLastsMs !== undefined && now - sentAt >= keyLastsMs - Math.min(keyLastsMs * KEY_MARGIN.share, KEY_MARGIN.maxMs)
-
-/** Whether the action decides which errors are refusals, as it must for a `keyed` call without a `refusal` schema. */
-export const trustsAction = ({ repeat, refusal }: Operation): boolean => repeat === "keyed" && refusal === undefined

@@ -29,7 +29,7 @@ import { causeChain, describeError } from "../model/describe-error.ts"
 import { argumentsHash, callKey } from "../model/keys.ts"
 import type { CallOptions, Operation } from "../provider/operation.ts"
 import { encodeValue, NO_RESULT, type RecordedOutcome, provenOutcome, replayOf } from "../provider/outcome.ts"
-import { mayBeRejection } from "../provider/uncertain.ts"
+import { mayBeRejection } from "../provider/rejection.ts"
 import { outsideCaller } from "../staging/contexts.ts"
 import { recordCall, type RecordedCall } from "../store/calls.ts"
 import { holdRuns, Overtaken, type RunId } from "../store/records.ts"
@@ -40,8 +40,6 @@ import type { Job } from "./job.ts"
 import {
   asFailed,
   blockedBy,
-  doubtfulRefusal,
-  isBestEffort,
   isRetriedBy,
   isUndeclaredRepeat,
   mayContinueAfter,
@@ -145,9 +143,8 @@ export class RunCalls {
       if (!willCommit || !hasLastCallFailed) return Effect.succeed(this.#verdict)
 
       // The action has caught that failure. The commit may still conflict, and the rerun must then get the same failure.
-      const handled = mayContinueAfter(open) ? [asFailed(open)] : []
       // If this cannot be recorded, `#record` sets a verdict.
-      const recording = Effect.exit(this.#record(handled, doubtfulRefusal(open)))
+      const recording = Effect.exit(this.#record([asFailed(open)]))
       return Effect.map(recording, () => this.#verdict)
     })
   }
@@ -155,7 +152,7 @@ export class RunCalls {
   /** Parks a run that succeeds but leaves a call's outcome unknown, or leaves out a call which may have taken effect. */
   #verdictAfterSuccess(): RunVerdict | null {
     const open = this.#open
-    if (open !== null && !mayContinueAfter(open) && !isBestEffort(open)) return blockedBy(open)
+    if (open !== null && !mayContinueAfter(open)) return blockedBy(open)
 
     for (const call of this.#recorded) {
       const wasReached = call.place < this.#nextPlace
@@ -252,10 +249,7 @@ export class RunCalls {
 
       const previous = this.#open
       const isRetry = previous !== null && isRetriedBy(previous, request)
-      if (previous !== null && !isRetry) {
-        if (!mayContinueAfter(previous)) return yield* this.#stop(blockedBy(previous))
-        yield* this.#record([], doubtfulRefusal(previous))
-      }
+      if (previous !== null && !isRetry && !mayContinueAfter(previous)) return yield* this.#stop(blockedBy(previous))
       const handled = previous === null ? [] : [asFailed(previous)]
 
       if (step === "send") {

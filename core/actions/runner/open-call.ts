@@ -9,9 +9,8 @@ import { Cause } from "effect"
 import { describeError } from "../model/describe-error.ts"
 import type { Operation } from "../provider/operation.ts"
 import { encodeFailure, INTERRUPTED } from "../provider/outcome.ts"
-import { mayBeRefusal, mayBeRejection } from "../provider/uncertain.ts"
 import type { RecordedCall } from "../store/calls.ts"
-import { isSameCall, type Request, trustsAction } from "./call-rules.ts"
+import { isSameCall, type Request } from "./call-rules.ts"
 import { type RunVerdict, unknownOutcome } from "./verdict.ts"
 
 /** Only the latest call of a run can be open. */
@@ -28,20 +27,8 @@ export interface OpenCall {
 }
 
 /** Whether the action may continue as if the call had no effect. */
-export const mayContinueAfter = ({ operation, isRepeat, call, cause }: OpenCall): boolean => {
-  if (operation.repeat === "safe") return true
-  if (cause === null) return false
-  const isOutcomeKnown = call.state !== "intent"
-  if (isOutcomeKnown) return true
-  return trustsAction(operation) && mayBeRefusal(cause, isRepeat)
-}
-
-/**
- * Whether the action may succeed without knowing the call's outcome, as when it ignores a failed notification. That holds
- * for a `keyed` operation that has neither a `refusal` schema nor `rejectsRepeats`.
- */
-export const isBestEffort = ({ operation, call }: OpenCall): boolean =>
-  trustsAction(operation) && !operation.rejectsRepeats && call.state === "intent"
+export const mayContinueAfter = ({ operation, call, cause }: OpenCall): boolean =>
+  operation.repeat === "safe" || (cause !== null && call.state !== "intent")
 
 /** Whether a request is the action's own retry of a failed `keyed` call that may have taken effect. */
 export const isRetriedBy = ({ operation, call, cause }: OpenCall, request: Request): boolean =>
@@ -58,16 +45,6 @@ export const asFailed = ({ operation, call, cause }: OpenCall): RecordedCall => 
 export const isUndeclaredRepeat = ({ operation, isRepeat }: OpenCall): boolean =>
   isRepeat && operation.repeat === "keyed" && operation.rejectsRepeats === undefined
 
-/**
- * The call, if an operator must check that the action was right to continue after it. The provider may have rejected it
- * only as a duplicate of an earlier request that has taken effect.
- */
-export const doubtfulRefusal = (open: OpenCall): RecordedCall | undefined => {
-  const { call, cause } = open
-  if (!isUndeclaredRepeat(open) || call.state !== "intent" || cause === null) return undefined
-  return mayBeRejection(cause) ? call : undefined
-}
-
 /** Whether the call may have taken effect and must not be repeated, so that only an operator can find its outcome. */
 export const needsOperator = ({ operation, call }: OpenCall): boolean =>
   operation.repeat === "never" && call.state === "intent"
@@ -79,7 +56,5 @@ export const blockedBy = (open: OpenCall): RunVerdict => {
   if (needsOperator(open)) return unknownOutcome(call, detail)
 
   const reason = `call ${operation.name} may have taken effect, so the action cannot continue without its outcome (${detail})`
-  const mayBeUndeclaredRefusal = cause !== null && trustsAction(operation)
-  const advice = '; if the provider declines calls with this error, declare it in the "refusal" of the operation'
-  return { kind: "retry", reason: mayBeUndeclaredRefusal ? reason + advice : reason }
+  return { kind: "retry", reason }
 }

@@ -2,11 +2,6 @@
 import { Effect } from "effect"
 import type { Action } from "../define/action.ts"
 import type { Operation } from "../provider/operation.ts"
-import { trustsAction } from "./call-rules.ts"
-
-const NO_REFUSAL =
-  'has no "refusal", so a fallback after one of its errors can pay twice; ' +
-  'set "refusal" to the schema of the errors with which the provider declines a call'
 
 const NO_REJECTS_REPEATS =
   'has no "rejectsRepeats", so if an answer is lost and the provider rejects the repeat, a payout can be both paid and ' +
@@ -14,7 +9,6 @@ const NO_REJECTS_REPEATS =
   "repeats its first answer"
 
 const mistakesOf = (operation: Operation): ReadonlyArray<string> => [
-  ...(trustsAction(operation) ? [NO_REFUSAL] : []),
   ...(operation.repeat === "keyed" && operation.rejectsRepeats === undefined ? [NO_REJECTS_REPEATS] : []),
 ]
 

@@ -59,6 +59,7 @@ class PaymentProvider {
       repeat,
       input: Schema.Struct({ to: Schema.String }),
       output: Schema.Struct({ number: Schema.Int }),
+      refusal: Schema.Never,
       call: (_, { key }) =>
         Effect.suspend(() => {
           // A process that has ended sends nothing, and hears of no answer.

@@ -102,6 +102,7 @@ describe("a program with actions", () => {
         repeat: "keyed",
         input: Schema.String,
         output: Schema.Null,
+        refusal: Schema.Never,
         call: () => Effect.as(Effect.andThen(Deferred.succeed(asked, undefined), Deferred.await(answer)), null),
       })
       const slow = Action.make({

@@ -95,6 +95,7 @@ testOn(another)(
         repeat: "never",
         input: Schema.String,
         output: Schema.String,
+        refusal: Schema.Never,
         call: () => Effect.succeed("paid"),
       })
       const action = Action.make({ name: "pays", on: Transfers, calls: { pay }, run: ({ calls }) => calls.pay("a") })

@@ -21,6 +21,7 @@ const operation = (repeat: "keyed" | "never") =>
     repeat,
     input: Schema.Number,
     output: Schema.Number,
+    refusal: Schema.Never,
     call: () => Effect.die("the real provider"),
   })
 

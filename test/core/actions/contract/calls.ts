@@ -27,6 +27,7 @@ const provider = (
     repeat,
     input: Payment,
     output: Receipt,
+    refusal: Schema.Never,
     call: ({ to }, { key, headers }) =>
       Effect.suspend(() => {
         sent.push({ to, key, traceparent: headers["traceparent"] })
@@ -216,7 +217,7 @@ export const calls = (test: Test): void => {
 
   test("a defect of a call is replayed as a defect, so that the rerun takes the same branch", (databases) =>
     Effect.gen(function* () {
-      const { sent, pay } = provider("keyed", (n) => (n === 1 ? Effect.die(new Error("declined")) : Effect.void))
+      const { sent, pay } = provider("safe", (n) => (n === 1 ? Effect.die(new Error("declined")) : Effect.void))
       let runs = 0
       const action = Action.make({
         name: "pays",

@@ -168,6 +168,7 @@ export const many = (test: Test): void => {
         repeat: "never",
         input: Schema.String,
         output: Schema.Struct({ number: Schema.BigInt, at: Schema.String }),
+        refusal: Schema.Never,
         call: () => Effect.fail(new Error("no answer")),
       })
       const pays = Action.make({
@@ -233,6 +234,7 @@ export const many = (test: Test): void => {
         repeat: "never",
         input: Schema.String,
         output: Schema.Struct({ number: Schema.Int }),
+        refusal: Schema.Never,
         call: (text) =>
           Effect.suspend(() =>
             sent.push(text) === 1 ? Effect.fail(new Error("no answer")) : Effect.succeed({ number: 1 }),

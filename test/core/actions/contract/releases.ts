@@ -90,6 +90,7 @@ export const releases = (test: Test): void => {
           repeat: "keyed",
           input: Schema.Null,
           output: Schema.Null,
+          refusal: Schema.Never,
           call: async (_, { key }) => {
             keys.push(key)
             if (!isAnswered) throw new Error("the answer is lost")
@@ -179,6 +180,7 @@ export const releases = (test: Test): void => {
         repeat: "never",
         input: Schema.Null,
         output: Schema.Null,
+        refusal: Schema.Never,
         call: async () => null,
       })
       const named = (name: string) =>

@@ -148,6 +148,7 @@ export const runners = (test: Test): void => {
         repeat: "never",
         input: Schema.String,
         output: Schema.Null,
+        refusal: Schema.Never,
         call: () => Effect.fail(new Error("no answer")),
       })
       const parks = Action.make({ name: "parks", on: Deposited, calls: { pay }, run: ({ calls }) => calls.pay("a") })

@@ -26,7 +26,14 @@ describe("an async action", () => {
     Effect.gen(function* () {
       let [runs, sent] = [0, 0]
       const call = () => Effect.sync(() => `receipt ${++sent}`)
-      const pay = Provider.operation({ name: "pay", repeat: "keyed", input: Schema.Null, output: Schema.String, call })
+      const pay = Provider.operation({
+        name: "pay",
+        repeat: "keyed",
+        input: Schema.Null,
+        output: Schema.String,
+        refusal: Schema.Never,
+        call,
+      })
       const pays = Action.async({
         name: "pays",
         on: Noted,
@@ -102,7 +109,13 @@ describe("an async action", () => {
 })
 
 describe("a promise", () => {
-  const operation = { name: "pay", repeat: "keyed", input: Schema.String, output: Schema.String } as const
+  const operation = {
+    name: "pay",
+    repeat: "keyed",
+    input: Schema.String,
+    output: Schema.String,
+    refusal: Schema.Never,
+  } as const
   const common = { on: Noted, retry: AT_ONCE }
 
   it.live("serves as the run of Action.make, and as a provider's call", () =>

@@ -24,7 +24,14 @@ const refused = (define: () => unknown): ReadonlyArray<string> => {
 }
 
 const operation = (name: string, repeat: Repeat) =>
-  Provider.operation({ name, repeat, input: Schema.String, output: Schema.String, call: Effect.succeed })
+  Provider.operation({
+    name,
+    repeat,
+    input: Schema.String,
+    output: Schema.String,
+    refusal: Schema.Never,
+    call: Effect.succeed,
+  })
 
 const run = () => Effect.void
 

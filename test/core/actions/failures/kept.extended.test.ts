@@ -32,6 +32,7 @@ describeEachDatabase("a failed delivery on %s", (database) => {
         repeat: "keyed",
         input: Schema.String,
         output: Schema.Number,
+        refusal: Schema.Never,
         call: (to) => Effect.sync(() => paid.push(to)),
       })
       const withdraw = Action.async({

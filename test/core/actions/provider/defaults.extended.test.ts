@@ -1,6 +1,6 @@
 /* With default settings, a withdrawal is paid, refunded or parked, and never two of those. */
 import { assert, describe, it } from "@effect/vitest"
-import { Effect, type Scope } from "effect"
+import { Effect, Schema, type Scope } from "effect"
 import { Provider } from "../../../../core/index.ts"
 import { postgresServer } from "../../../support/postgres-server.ts"
 import { type Books, booksOnPostgres, booksOnSqlite, startBank, startExchange } from "./exchange.ts"
@@ -24,6 +24,24 @@ for (const database of ["SQLite", "PostgreSQL"] as const) {
       yield* withdraw(60)
       bank.keys.clear()
       assert.deepEqual([yield* retry, bank.paid], [{ balance: 40, parked: 1 }, 60])
+    })
+
+    test("an action that catches a 504 commits no refund, because an operation needs refusal", function* (books) {
+      const { bank, url } = yield* startBank({ statuses: [504] })
+      const call = async (amount: number, { key }: { readonly key: string }) => {
+        const { ok } = await fetch(url, { method: "POST", headers: { "idempotency-key": key }, body: `${amount}` })
+        if (!ok) throw new Error("the payout was declined")
+        return null
+      }
+      const definition = { name: "payout", input: Schema.Int, output: Schema.Null, call }
+      for (const repeat of ["keyed", "never"] as const) {
+        // @ts-expect-error
+        assert.throws(() => Provider.operation({ ...definition, repeat }), /refusal: is required.*Schema\.Never/)
+      }
+      const payOut = Provider.operation({ ...definition, repeat: "keyed", refusal: Schema.Never })
+      const { withdraw, retry } = yield* startExchange(books, payOut, () => true)
+      assert.deepEqual(yield* withdraw(60), { balance: 40, parked: 0 })
+      assert.deepEqual([yield* retry, bank.paid], [{ balance: 40, parked: 0 }, 60])
     })
   })
 }

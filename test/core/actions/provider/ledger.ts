@@ -47,9 +47,8 @@ const PROVIDERS = {
     keyLastsMs: KEY_LASTS_MS,
     needsNewKey: (error: unknown) => error instanceof StoredError,
   },
-  /** These two keep the keys of payments for ever, and decide again after a refusal. */
+  /** Keeps the keys of payments for ever, and decides again after a refusal. */
   bank: { repeat: "keyed", refusal: Declined },
-  plain: { repeat: "keyed" },
   /** These two ignore keys. */
   wire: { repeat: "never", refusal: Declined },
   lookup: { repeat: "safe" },
@@ -108,7 +107,7 @@ export class Ledger {
         output: Schema.Int,
         call: (input, { key }) => (isDead() ? Effect.never : this.#receive({ ...input, provider, key })),
       })
-    return { card: of("card"), bank: of("bank"), plain: of("plain"), wire: of("wire"), lookup: of("lookup") }
+    return { card: of("card"), bank: of("bank"), wire: of("wire"), lookup: of("lookup") }
   }
 
   #receive(request: Request): Effect.Effect<number, Error> {

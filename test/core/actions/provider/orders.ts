@@ -42,7 +42,7 @@ export const randomOrder = (id: string, release: number, { between, chance }: Ch
   const concurrent = chance(0.15)
   let payment = 0
   const steps = some(1, 4, (): Step => {
-    const provider = chance(0.15) ? "lookup" : action === "once" ? "wire" : pick(["card", "card", "bank", "plain"])
+    const provider = chance(0.15) ? "lookup" : action === "once" ? "wire" : pick(["card", "card", "bank", "bank"])
     if (concurrent || chance(0.3)) payment++
     // Only a real timer ends the replay of a lookup that timed out.
     const fates = some(0, 3, () =>
@@ -50,8 +50,7 @@ export const randomOrder = (id: string, release: number, { between, chance }: Ch
     )
     return { provider, payment, fates, retries: !concurrent && chance(0.25) ? 1 : 0 }
   })
-  // Without a refusal schema, an action may finish although the outcome of its last call is unknown.
-  const handlesLastFailure = steps.at(-1)!.provider !== "plain" && chance(0.6)
+  const handlesLastFailure = chance(0.6)
   return {
     id,
     action,

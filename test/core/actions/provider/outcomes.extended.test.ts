@@ -1,7 +1,6 @@
-import { EventEmitter } from "node:events"
 import { inspect } from "node:util"
 import { assert, layer } from "@effect/vitest"
-import { Context, Effect, Layer, Logger, Schema } from "effect"
+import { Context, Effect, Layer, Schema } from "effect"
 import { Action, type Calls } from "../../../../core/actions/define/action.ts"
 import { EventStore } from "../../../../core/actions/event-store.ts"
 import { layerSqlite } from "../../../../core/storage/sqlite/layer.ts"
@@ -58,12 +57,7 @@ const makeShop = Effect.gen(function* () {
     storage: layerSqlite({ path: ":memory:" }),
     store: EventStore.layerRuntime({ entities, prepare: (orm) => prepare(watch(orm, { statement })) }),
   }
-  const logged: Array<string> = []
-  const logger = Logger.make(({ logLevel, message }) => void (logLevel === "Warn" && logged.push(String(message))))
-  const { actions, sql } = yield* clock
-    .use(start(databases, [action], { settings: { retentionMs: 1_000 * HOUR_MS } }))
-    .pipe(Effect.provide(Logger.layer([logger])))
-  const warnings = [...logged]
+  const { actions, sql } = yield* clock.use(start(databases, [action], { settings: { retentionMs: 1_000 * HOUR_MS } }))
   yield* sql(`insert into credits (id, amount) values ('${TAKEN}', '')`)
 
   const order = Effect.fnUntraced(function* (
@@ -100,7 +94,7 @@ const makeShop = Effect.gen(function* () {
           .join(", "),
     }
   })
-  return { order, actions, sql, clock, outages, warnings }
+  return { order, actions, sql, clock, outages }
 })
 
 class Shop extends Context.Service<Shop, Effect.Success<typeof makeShop>>()("test/Shop") {}
@@ -110,17 +104,15 @@ layer(Layer.effect(Shop, makeShop), { excludeTestServices: true })("provider cal
     it.effect(name, () => Shop.use((shop) => Effect.gen(() => body(shop))))
 
   test("a rerun replays a refusal instead of asking again after the fallback has charged", function* ({ order }) {
-    for (const provider of ["bank", "plain"] as const) {
-      const errors: Array<Error> = []
-      const { first, sent } = yield* order([["refuse"]], ({ call, conflictOnce }) =>
-        call(provider, 0).pipe(
-          Effect.tapError((error) => Effect.sync(() => errors.push(error))),
-          Effect.catchIf(Schema.is(Declined), ({ limit }) => call("card", 1, `${limit}`)),
-          Effect.andThen(conflictOnce),
-        ),
-      )
-      assert.deepStrictEqual([first, sent(), errors.length], ["succeeded", `${provider} 0, card 1 paid`, 2])
-    }
+    const errors: Array<Error> = []
+    const { first, sent } = yield* order([["refuse"]], ({ call, conflictOnce }) =>
+      call("bank", 0).pipe(
+        Effect.tapError((error) => Effect.sync(() => errors.push(error))),
+        Effect.catchIf(Schema.is(Declined), ({ limit }) => call("card", 1, `${limit}`)),
+        Effect.andThen(conflictOnce),
+      ),
+    )
+    assert.deepStrictEqual([first, sent(), errors.length], ["succeeded", "bank 0, card 1 paid", 2])
   })
 
   test("a rerun does not start before it has read the recorded calls", function* ({ order, outages }) {
@@ -138,11 +130,11 @@ layer(Layer.effect(Shop, makeShop), { excludeTestServices: true })("provider cal
 
   test("a provider that is down is skipped only if no earlier request may have reached it", function* ({ order }) {
     const fallingBack = (fates: ReadonlyArray<Fate>) =>
-      order([fates], ({ call }) => call("plain", 0).pipe(Effect.catch(() => call("card", 1))))
-    assert.strictEqual((yield* fallingBack(["down"])).sent(), "plain 0, card 1 paid")
-    const { retry, sent } = yield* fallingBack(["lose answer", "down"])
+      order([fates], ({ call }) => call("bank", 0).pipe(Effect.catch(() => call("card", 1))))
+    assert.strictEqual((yield* fallingBack(["unreachable"])).sent(), "bank 0, card 1 paid")
+    const { retry, sent } = yield* fallingBack(["lose answer", "unreachable"])
     assert.deepStrictEqual([yield* retry, yield* retry], ["attempts_exhausted", "succeeded"])
-    assert.strictEqual(sent(), "plain 0 paid, plain 0, plain 0")
+    assert.strictEqual(sent(), "bank 0 paid, bank 0, bank 0")
   })
 
   test("a repeat that times out before it is sent leaves the first request in doubt", function* ({ order }) {
@@ -159,9 +151,9 @@ layer(Layer.effect(Shop, makeShop), { excludeTestServices: true })("provider cal
   test("a transport error or rate limit of a repeat says nothing about the first request", function* ({ order }) {
     for (const error of [{ _tag: "TransportError" }, { statusCode: 400, code: "rate_limit" }]) {
       const { retry, sent } = yield* order([["lose answer", { error }]], ({ call }) =>
-        call("plain", 0).pipe(Effect.catch(() => call("card", 1))),
+        call("bank", 0).pipe(Effect.catch(() => call("card", 1))),
       )
-      assert.deepStrictEqual([yield* retry, sent()], ["attempts_exhausted", "plain 0 paid, plain 0"])
+      assert.deepStrictEqual([yield* retry, sent()], ["attempts_exhausted", "bank 0 paid, bank 0"])
     }
   })
 
@@ -184,158 +176,38 @@ layer(Layer.effect(Shop, makeShop), { excludeTestServices: true })("provider cal
     assert.deepStrictEqual([first, yield* reason], ["attempts_exhausted", "the body was consumed"])
   })
 
-  test("a status in a message is no refusal where the same status in a field is none", function* ({ order }) {
-    const fallingBack = (...fates: ReadonlyArray<Fate>) =>
-      order([fates], ({ call }) => call("plain", 0).pipe(Effect.catch(() => call("card", 1))))
-    for (const message of ["HTTP 408", "Request failed with status code 499"])
-      assert.strictEqual((yield* fallingBack({ error: new Error(message) })).sent(), "plain 0", message)
-    for (const message of ["HTTP 429", "rejected with status 409", "403 Forbidden", "Too Many Requests", "401: {}"]) {
-      const error = new Error(message)
-      assert.strictEqual((yield* fallingBack({ error })).sent(), "plain 0, card 1 paid", message)
-      const { retry, sent } = yield* fallingBack("lose answer", { error })
-      yield* retry
-      assert.strictEqual(sent(), "plain 0 paid, plain 0", message)
-    }
-    assert.include((yield* fallingBack({ error: new Error("insufficient funds: 499") })).sent(), "card 1 paid")
-  })
-
   test("a handled failure of the last call is replayed after a conflict", function* ({ order }) {
-    const { first, sent } = yield* order([["refuse"]], ({ call, conflictOnce }) =>
-      Effect.andThen(Effect.ignore(call("plain", 0)), conflictOnce),
+    const { first, sent } = yield* order([["unreachable"]], ({ call, conflictOnce }) =>
+      Effect.andThen(Effect.ignore(call("bank", 0)), conflictOnce),
     )
-    assert.deepStrictEqual([first, sent()], ["succeeded", "plain 0"])
+    assert.deepStrictEqual([first, sent()], ["succeeded", "bank 0"])
   })
 
   test("no fallback is sent while the call before it may have taken effect", function* ({ order }) {
-    for (const provider of ["bank", "plain"] as const) {
-      for (const fate of ["lose answer", "bad gateway", "garble answer", "hang after", "answer late"] as const) {
-        const { reason, retry, sent } = yield* order([[fate]], ({ call }) =>
-          withTimeout(call(provider, 0)).pipe(Effect.catch(() => call("card", 1))),
-        )
-        assert.include(yield* reason, `call ${provider} may have taken effect`)
-        assert.strictEqual(yield* retry, "succeeded")
-        assert.notInclude(sent(), "card")
-      }
-    }
-  })
-
-  test("an error that names a 5xx is an unknown outcome, and one with an amount or id is not", function* ({ order }) {
-    const withFields = (fields: object) => Object.assign(new Error("the request failed"), fields)
-    const unknown = [
-      ...[
-        "HTTP 502",
-        "HTTP/1.1 500",
-        "Bad Gateway",
-        "Request failed with status code 503",
-        "charge failed: 500",
-        "the gateway responded with a 520",
-        '{"statusCode":504}',
-        "507 Insufficient Storage",
-        "502: <html>",
-        "POST /v1/charges -> 502",
-        "503 upstream connect error",
-        "Stripe: 500",
-        "charge of order 7: 520 try again later",
-        "the card gateway is down (503)",
-        "the request ended with 504",
-      ].map((message) => new Error(message)),
-      ...[{ status: 503 }, { statusCode: "502" }, { response: { status: 503 } }, { code: "BAD_GATEWAY" }].map(
-        withFields,
-      ),
-      new Error("cannot charge", { cause: { cause: "HTTP 502" } }),
-      new AggregateError([new Error("declined"), new Error("HTTP 504")]),
-      "HTTP 502",
-    ]
-    const refusals = [
-      "insufficient funds: 500",
-      "HTTP 402: order 502 was declined",
-      "charge failed: 500.00 is over the limit",
-      "charge failed: 500 USD is over the limit",
-      "500 is more than the balance",
-      "decline code 530",
-      "error 5003",
-      "insufficient funds (502)",
-      "account 503 is closed",
-      "no such customer: 504",
-      "cannot pay 500",
-      "HTTP 422: 550",
-    ].map((message) => new Error(message))
-    for (const error of [...unknown, ...refusals, withFields({ status: 402, amount: 500 })]) {
-      const { sent, retry } = yield* order([[{ error }]], ({ call }) =>
-        call("plain", 0).pipe(Effect.catch(() => call("bank", 1))),
+    for (const fate of ["lose answer", "bad gateway", "garble answer", "hang after", "answer late"] as const) {
+      const { reason, retry, sent } = yield* order([[fate]], ({ call }) =>
+        withTimeout(call("bank", 0)).pipe(Effect.catch(() => call("card", 1))),
       )
-      const isUnknown = unknown.includes(error)
-      if (isUnknown) yield* retry
-      assert.strictEqual(sent(), isUnknown ? "plain 0, plain 0 paid" : "plain 0, bank 1 paid", String(error))
+      assert.include(yield* reason, "call bank may have taken effect")
+      assert.strictEqual(yield* retry, "succeeded")
+      assert.notInclude(sent(), "card")
     }
   })
 
-  test("a client's error allows a fallback only if it shows a refusal, whatever its shape", function* ({ order }) {
-    const loop: Record<string, unknown> = { ok: false }
-    loop["self"] = loop
-    const unknown = [
-      { code: 502 },
-      { statusCode: 409, code: "idempotency_key_in_use" },
-      { statusCode: 400, raw: { type: "idempotency_error" } },
-      { statusCode: 422, errorType: "idempotency_error" },
-      { error: { status: 502 } },
-      { status: 400, upstream: { status: 502 } },
-      { code: 503, message: "the request was rejected" },
-      { $metadata: { httpStatusCode: 500 } },
-      { errors: [{ extensions: { code: "INTERNAL" } }] },
-      { code: 14, details: "connection dropped" },
-      { code: -32603, message: "try later" },
-      { type: "invalid-json", message: "invalid json response body" },
-      { config: { data: "refund of a declined order" }, address: { postal_code: 402 } },
-      { _tag: "GatewayError", http: 502 },
-      { _tag: "GatewayError", cause: { ergebnis: "kaputt" } },
-      new AggregateError([{ status: 402 }, { code: 13 }]),
-      new Response(null, { status: 502 }),
-      new TypeError("Cannot read properties of undefined (reading 'id')"),
-      new Error("socket hang up"),
-      new Error("the request timed out"),
-      { socket: Object.assign(new EventEmitter(), { earlierResponse: { status: 402 } }) },
-      loop,
-      502,
-      null,
-    ]
-    const refusals = [
-      { code: 402 },
-      { error: { status: "422" } },
-      { $metadata: { httpStatusCode: 400 } },
-      { statusCode: 402, headers: { "content-length": "512" }, raw: { code: 530, amount: 500 } },
-      { error: { code: "card_declined" } },
-      { code: 9, message: "9 FAILED_PRECONDITION: the account is frozen" },
-      { _tag: "TooMuch", amount: 500 },
-      new Response(null, { status: 402 }),
-      new TypeError("fetch failed", { cause: { code: "ENOTFOUND" } }),
-    ]
-    for (const thrown of [...unknown, ...refusals]) {
-      const wrapped = yield* Effect.flip(Effect.tryPromise(() => Promise.reject(thrown)))
-      for (const error of [thrown, wrapped]) {
-        const { sent, reason } = yield* order([[{ error }]], ({ call }) =>
-          call("plain", 0).pipe(Effect.catch(() => call("bank", 1))),
-        )
-        const isUnknown = unknown.some((one) => one === thrown)
-        assert.strictEqual(sent(), isUnknown ? "plain 0" : "plain 0, bank 1 paid", inspect(error))
-        if (isUnknown) assert.match((yield* reason)!, /^(?!.*\[object).*may have taken effect.*"refusal"/)
-      }
+  test("only a declared refusal allows a fallback, whatever another error says", function* ({ order }) {
+    const errors = [new Error("declined"), new Error("HTTP 502"), { status: 402 }, { code: "ECONNREFUSED" }, "no", null]
+    for (const error of errors) {
+      const { sent, reason } = yield* order([[{ error }]], ({ call }) =>
+        call("bank", 0).pipe(Effect.catch(() => call("card", 1))),
+      )
+      assert.strictEqual(sent(), "bank 0", inspect(error))
+      assert.match((yield* reason)!, /^(?!.*\[object).*may have taken effect/)
     }
   })
 
-  it.effect("an action warns at the start about each keyed operation without a refusal", () =>
-    Shop.useSync(({ warnings: all }) => {
-      const warnings = all.filter((text) => !text.includes('has no "rejectsRepeats"'))
-      assert.lengthOf(warnings, 1)
-      assert.match(warnings[0]!, /^action order: the keyed operation plain has no "refusal"/)
-    }),
-  )
-
-  test("an action may ignore an unanswered last call only if it has no refusal schema", function* ({ order }) {
-    const ignoring = (provider: "plain" | "bank") =>
-      order([["hang before"]], ({ call }) => Effect.ignore(withTimeout(call(provider, 0))))
-    assert.strictEqual((yield* ignoring("plain")).first, "succeeded")
-    assert.strictEqual((yield* ignoring("bank")).first, "attempts_exhausted")
+  test("an action may not ignore an unanswered last call", function* ({ order }) {
+    const { first } = yield* order([["hang before"]], ({ call }) => Effect.ignore(withTimeout(call("bank", 0))))
+    assert.strictEqual(first, "attempts_exhausted")
   })
 
   test("a lookup that timed out before another call times out again without being sent", function* ({ order }) {
@@ -352,16 +224,16 @@ layer(Layer.effect(Shop, makeShop), { excludeTestServices: true })("provider cal
 
   test("a failure among concurrent calls is retried before the others are sent", function* ({ order }) {
     const { retry, sent } = yield* order([["unreachable"]], ({ call }) =>
-      Effect.all([call("plain", 0), call("card", 1)], { concurrency: 2 }),
+      Effect.all([call("bank", 0), call("card", 1)], { concurrency: 2 }),
     )
-    assert.deepStrictEqual([yield* retry, sent()], ["succeeded", "plain 0, plain 0 paid, card 1 paid"])
+    assert.deepStrictEqual([yield* retry, sent()], ["succeeded", "bank 0, bank 0 paid, card 1 paid"])
   })
 
   test("an action's own retry keeps the key of an unanswered call", function* ({ order }) {
     const { first, sent } = yield* order([["lose answer"]], ({ call, conflictOnce }) =>
-      Effect.andThen(Effect.retry(call("plain", 0), { times: 1 }), conflictOnce),
+      Effect.andThen(Effect.retry(call("bank", 0), { times: 1 }), conflictOnce),
     )
-    assert.deepStrictEqual([first, sent()], ["succeeded", "plain 0 paid, plain 0"])
+    assert.deepStrictEqual([first, sent()], ["succeeded", "bank 0 paid, bank 0"])
   })
 
   test("a rerun that changes or omits an unanswered call is parked until an operator resolves it", function* ({
@@ -421,11 +293,11 @@ layer(Layer.effect(Shop, makeShop), { excludeTestServices: true })("provider cal
     sql,
   }) {
     const { retry, sent, keys } = yield* order([["refuse"]], ({ call }) =>
-      Effect.andThen(call("plain", 0).pipe(Effect.catch(() => call("bank", 1))), Effect.fail("later")),
+      Effect.andThen(call("card", 0).pipe(Effect.catch(() => call("bank", 1))), Effect.fail("later")),
     )
     yield* sql(`delete from blockwatcher_provider_calls where idempotency_key = '${keys()[0]}'`)
     yield* sql(`update blockwatcher_provider_calls set idempotency_key = null where idempotency_key = '${keys()[1]}'`)
-    assert.deepStrictEqual([yield* retry, sent()], ["call_diverged", "plain 0, bank 1 paid"])
+    assert.deepStrictEqual([yield* retry, sent()], ["call_diverged", "card 0, bank 1 paid"])
   })
 
   test("the reason shows why a promise was rejected, without the secrets in URLs", function* ({ order }) {

@@ -1,5 +1,5 @@
 import { assert, describe, it } from "@effect/vitest"
-import { Effect, type Schema, type Scope } from "effect"
+import { Effect, Schema, type Scope } from "effect"
 import { Action } from "../../../../core/actions/define/action.ts"
 import { EventStore } from "../../../../core/actions/event-store.ts"
 import { type Operation, Provider, ProviderRefused } from "../../../../core/actions/define/provider.ts"
@@ -155,16 +155,16 @@ describe("rejectsRepeats", () => {
     assert.deepEqual([yield* ended, yield* resolve(false), new Set(keys()).size], ["outcome_unknown", "refunded", 2])
   })
 
-  test("parks an action's own retry, although it has no refusal schema and catches everything", function* () {
+  test("parks an action's own retry, although it declares no refusals and catches everything", function* () {
     const { post, release } = yield* exchange(LOST, REFUSED)
-    const guessing = { ...post(rejecting), refusal: undefined }
-    const { withdraw, resolve } = yield* release(guessing, { refunds: () => true, ownRetries: 3 })
+    const payOut = { ...post(rejecting), refusal: Schema.Never }
+    const { withdraw, resolve } = yield* release(payOut, { refunds: () => true, ownRetries: 3 })
     assert.deepEqual([yield* withdraw, yield* resolve(true)], ["outcome_unknown", "paid"])
   })
 
   test("goes on repeating through an outage and a rate limit, and commits no guess", function* () {
     const { post, release, keys } = yield* exchange(LOST, respond(503), respond(429), LOST, PAID)
-    const { withdraw, retry } = yield* release({ ...post(rejecting), refusal: undefined }, { refunds: () => true })
+    const { withdraw, retry } = yield* release({ ...post(rejecting), refusal: Schema.Never }, { refunds: () => true })
     yield* Effect.andThen(withdraw, Effect.replicateEffect(retry, 3))
     assert.deepEqual([yield* retry, new Set(keys()).size], ["paid", 1])
   })
@@ -181,11 +181,7 @@ describe("rejectsRepeats", () => {
     })
   }
 
-  for (const [status, refusal] of [
-    [400, ProviderRefused],
-    [400, undefined],
-    [409, undefined],
-  ] as const) {
+  for (const [status, refusal] of [[400, ProviderRefused]] as const) {
     test(`if unset, a ${refusal ? "declared" : "guessed"} ${status} stands, with a fault until it is dismissed`, function* () {
       const { post, release, keys } = yield* exchange(LOST, respond(status))
       const booked = yield* release({ ...post(), refusal }, afterAnswer).pipe(

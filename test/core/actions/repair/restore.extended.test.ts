@@ -219,6 +219,7 @@ describe.each([
           repeat: "never",
           input: Schema.String,
           output: Schema.Number,
+          refusal: Schema.Never,
           call: async () => ++payouts,
         })
         const payOut = Action.make({ name: "pay", on: Credited, calls: { pay }, run: ({ calls }) => calls.pay("all") })

@@ -119,6 +119,7 @@ describeEachDatabase("a restore on %s", (name) => {
           repeat: "never",
           input: Schema.Null,
           output: Schema.Int,
+          refusal: Schema.Never,
           call: () => Effect.sync(() => ++calls),
         })
         const action = Action.make({

@@ -199,7 +199,14 @@ it.live("a payout whose record alone was lost is parked, and not made again", ()
     const [isRunning, mayPay] = [Latch.makeUnsafe(), Latch.makeUnsafe()]
     let payouts = 0
     const call = () => Effect.sync(() => ++payouts)
-    const pay = Provider.operation({ name: "pay", repeat: "never", input: Schema.Null, output: Schema.Int, call })
+    const pay = Provider.operation({
+      name: "pay",
+      repeat: "never",
+      input: Schema.Null,
+      output: Schema.Int,
+      refusal: Schema.Never,
+      call,
+    })
     const action = Action.make({
       name: "pay",
       on: Withdrawal,

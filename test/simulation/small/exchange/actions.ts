@@ -142,6 +142,7 @@ const operationsOf = ({ bankUrl, release, keyFormat }: ExchangeOptions) => {
       rejectsRepeats: false,
       input,
       output: Receipt,
+      refusal: Schema.Literal("declined"),
       keyLastsMs: KEY_LASTS_MS,
       needsNewKey: (error) => error instanceof Error && error.message.endsWith(`${KEY_SPENT}`),
       call: async (order, { key }) => {
@@ -149,6 +150,7 @@ const operationsOf = ({ bankUrl, release, keyFormat }: ExchangeOptions) => {
         const response = await fetch(`${bankUrl}/first`, request)
         const [body, { ok, status }] = [await response.text(), response]
         if (ok) return JSON.parse(body)
+        if (status === 402) return Promise.reject("declined")
         // Clients tell the status in different places.
         const fields = [{}, { statusCode: status }, { response: { status, body } }][order.amount % 3]
         throw Object.assign(new Error(`Request failed with status code ${status}`), fields)

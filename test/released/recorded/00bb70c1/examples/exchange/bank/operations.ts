@@ -19,5 +19,6 @@ export const sendLetter = Provider.operation({
   repeat: "never",
   input: Order,
   output: Sent,
+  refusal: Schema.Never,
   call: (order, { headers }) => Bank.use((bank) => bank.sendLetter(order, headers)),
 })
