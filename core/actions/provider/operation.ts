@@ -46,9 +46,8 @@ export interface Operation<In = any, Out = any, E = any, R = any> {
    * Whether the provider answers a repeated key with an error, instead of its first answer. Say that a payout's answer
    * is lost, and its repeat gets a 400:
    *
-   * - With `true`, the delivery is parked as `outcome_unknown`, because the first request may have paid.
+   * - With `true`, which is the default, the delivery is parked as `outcome_unknown`, because the first request may have paid.
    * - With `false`, the action gets the refusal.
-   * - If this is unset, the action gets the refusal, and the fault `action_repeat_refused` names the delivery.
    */
   readonly rejectsRepeats?: boolean | undefined
   readonly call: (input: In, options: CallOptions) => Effect.Effect<Out, E, R>

@@ -33,19 +33,10 @@ import { mayBeRejection } from "../provider/rejection.ts"
 import { outsideCaller } from "../staging/contexts.ts"
 import { recordCall, type RecordedCall } from "../store/calls.ts"
 import { holdRuns, Overtaken, type RunId } from "../store/records.ts"
-import { recordRefusedRepeat, type RefusedRepeat } from "../store/refused-repeats.ts"
 import type { Store } from "../store/store.ts"
 import { hasKeyExpired, keyAfter, nextStep, type Request } from "./call-rules.ts"
 import type { Job } from "./job.ts"
-import {
-  asFailed,
-  blockedBy,
-  isRetriedBy,
-  isUndeclaredRepeat,
-  mayContinueAfter,
-  needsOperator,
-  type OpenCall,
-} from "./open-call.ts"
+import { asFailed, blockedBy, isRetriedBy, mayContinueAfter, needsOperator, type OpenCall } from "./open-call.ts"
 import { diverged, RunStopped, unhandledRefusal, unknownOutcome, type RunVerdict } from "./verdict.ts"
 
 /** A call of any operation. Its result, errors and services are those that the operation declares. */
@@ -104,7 +95,6 @@ export class RunCalls {
   readonly calls: Readonly<Record<string, (input: unknown) => CallEffect>>
   readonly #store: Store
   readonly #run: RunId
-  readonly #delivery: Pick<RefusedRepeat, "store" | "pk" | "action">
   readonly #operations: Operations
   /** The records of earlier runs, in the order of their places. */
   readonly #recorded: ReadonlyArray<RecordedCall>
@@ -117,9 +107,8 @@ export class RunCalls {
   #isFinished = false
 
   /** @param callStore the store that keeps the records of the calls */
-  constructor(callStore: Store, { store, claimed, run, calls: recorded }: Job, operations: Operations) {
+  constructor(callStore: Store, { run, calls: recorded }: Job, operations: Operations) {
     this.#store = callStore
-    this.#delivery = { store: store.name, pk: claimed.pk, action: claimed.action }
     this.#run = run
     this.#operations = operations
     this.#recorded = recorded
@@ -190,17 +179,12 @@ export class RunCalls {
     })
   }
 
-  /**
-   * Records calls in one transaction. It stops the run if that fails, or if a later run has begun.
-   *
-   * @param refusedRepeat a repeat that the provider may have refused only as a duplicate. It becomes a fault
-   */
-  #record(calls: ReadonlyArray<RecordedCall>, refusedRepeat?: RecordedCall): Effect.Effect<void> {
-    if (calls.length === 0 && refusedRepeat === undefined) return Effect.void
+  /** Records calls in one transaction. It stops the run if that fails, or if a later run has begun. */
+  #record(calls: ReadonlyArray<RecordedCall>): Effect.Effect<void> {
+    if (calls.length === 0) return Effect.void
     const write = this.#store.write("record a call", async (session) => {
       await holdRuns(session, [this.#run])
       for (const call of calls) await recordCall(session, this.#run.key, call)
-      if (refusedRepeat) await recordRefusedRepeat(session, { ...refusedRepeat, ...this.#delivery })
     })
     return write.pipe(
       Effect.retry({ while: ({ failure }) => failure !== "refused", schedule: untilStored }),
@@ -334,8 +318,8 @@ export class RunCalls {
       }
 
       const answer = yield* Effect.exit(providerCall)
-      if (isRepeat && operation.rejectsRepeats && Exit.isFailure(answer)) {
-        // This provider answers a used key with an error, so the failure says nothing about the first request. The call
+      if (isRepeat && operation.rejectsRepeats !== false && Exit.isFailure(answer)) {
+        // The provider may answer a used key with an error, so the failure says nothing about the first request. The call
         // stays an intent. If it were recorded as refused, a retry would pay under a new key.
         const isRejected = mayBeRejection(answer.cause) || (yield* outcomeOf(open, answer)) !== null
         if (isRejected) return yield* this.#stop(rejectedRepeat(intent, answer.cause))
@@ -345,8 +329,7 @@ export class RunCalls {
       const outcome = yield* outcomeOf(open, answer)
       if (outcome === null) return answer
       open.call = { ...intent, ...outcome }
-      const mayBeDuplicate = Exit.isFailure(answer) && isUndeclaredRepeat(open)
-      yield* this.#record([open.call], mayBeDuplicate ? intent : undefined)
+      yield* this.#record([open.call])
       return answer
     })
   }

@@ -41,10 +41,6 @@ export const asFailed = ({ operation, call, cause }: OpenCall): RecordedCall => 
   result: cause === null ? INTERRUPTED : encodeFailure(operation, cause),
 })
 
-/** Whether a call is a repeat, and its operation does not say how the provider answers one. */
-export const isUndeclaredRepeat = ({ operation, isRepeat }: OpenCall): boolean =>
-  isRepeat && operation.repeat === "keyed" && operation.rejectsRepeats === undefined
-
 /** Whether the call may have taken effect and must not be repeated, so that only an operator can find its outcome. */
 export const needsOperator = ({ operation, call }: OpenCall): boolean =>
   operation.repeat === "never" && call.state === "intent"

@@ -1,9 +1,10 @@
 /*
- * Remembers the deliveries whose call was refused after an unknown outcome, until an operator has checked them. Each is a
- * row of `blockwatcher_provider_calls` under a name that is no delivery's key, so no run reads it and no sweep takes it.
- * Its `place` holds the delivery's number, and its `result` the action.
+ * Reads the deliveries whose call 0.12.0 or an earlier release took as refused after an unknown outcome. They stay until an
+ * operator has checked them, because the provider may have paid. Each is a row of `blockwatcher_provider_calls` under a name
+ * that is no delivery's key, so no run reads it and no sweep takes it. Its `place` holds the delivery's number, and its
+ * `result` the action.
  */
-import { recordCall, type RecordedCall } from "./calls.ts"
+import type { RecordedCall } from "./calls.ts"
 import { places, type Session } from "./session.ts"
 
 /** A delivery's store and number. */
@@ -21,9 +22,6 @@ const listOf = (store: string): string => `refused repeats:${store}`
 
 /** How many of a store's refused repeats are read. Further ones show as these are dismissed. */
 const READ = 1_000
-
-export const recordRefusedRepeat = (session: Session, { store, pk, action, ...call }: RefusedRepeat): Promise<void> =>
-  recordCall(session, listOf(store), { ...call, place: pk, argumentsHash: "", state: "refused", result: action })
 
 /** The refused repeats among a store's deliveries, oldest first. */
 export const readRefusedRepeats = async (session: Session, store: string): Promise<ReadonlyArray<RefusedRepeat>> => {

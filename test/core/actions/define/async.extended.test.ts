@@ -245,7 +245,7 @@ describe("a promise", () => {
       const keys: Array<string> = []
       const pay = Provider.operation({
         ...operation,
-        repeat: "keyed",
+        rejectsRepeats: false,
         call: async (_, { key }) => (keys.push(key) > answers.length ? "paid" : Promise.reject(new Error("failed"))),
         needsNewKey: async () => answers[keys.length - 1]!(),
       })

@@ -2,10 +2,13 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Schema, type Scope } from "effect"
 import { Provider } from "../../../../core/index.ts"
+import { HOUR_MS } from "../../../support/constants.ts"
 import { postgresServer } from "../../../support/postgres-server.ts"
 import { type Books, booksOnPostgres, booksOnSqlite, startBank, startExchange } from "./exchange.ts"
 
 const postgres = postgresServer()
+
+const post = (url: string) => Provider.post({ name: "payout", url, repeat: "keyed" })
 
 for (const database of ["SQLite", "PostgreSQL"] as const) {
   describe(`default settings on ${database}`, { tags: [database] }, () => {
@@ -42,6 +45,23 @@ for (const database of ["SQLite", "PostgreSQL"] as const) {
       const { withdraw, retry } = yield* startExchange(books, payOut, () => true)
       assert.deepEqual(yield* withdraw(60), { balance: 40, parked: 0 })
       assert.deepEqual([yield* retry, bank.paid], [{ balance: 40, parked: 0 }, 60])
+    })
+
+    test("a rejected repeat of a paid payout is parked, and not refunded", function* (books) {
+      const { bank, url } = yield* startBank({ statuses: [504], toRepeat: 400 })
+      const { withdraw, retry } = yield* startExchange(books, post(url))
+      yield* withdraw(60)
+      assert.deepEqual([yield* retry, bank.paid], [{ balance: 40, parked: 1 }, 60])
+    })
+
+    test("without a lost answer, a refusal is refunded, and nothing is parked", function* (books) {
+      const { bank, url } = yield* startBank({ statuses: [429, 400, 429] })
+      const { withdraw, retry, clock } = yield* startExchange(books, post(url))
+      yield* withdraw(60)
+      assert.deepEqual(yield* retry, { balance: 100, parked: 0 })
+      yield* withdraw(10)
+      clock.jump(72 * HOUR_MS)
+      assert.deepEqual([yield* retry, bank.paid], [{ balance: 90, parked: 0 }, 10])
     })
   })
 }

@@ -44,11 +44,12 @@ const PROVIDERS = {
   card: {
     repeat: "keyed",
     refusal: Declined,
+    rejectsRepeats: false,
     keyLastsMs: KEY_LASTS_MS,
     needsNewKey: (error: unknown) => error instanceof StoredError,
   },
   /** Keeps the keys of payments for ever, and decides again after a refusal. */
-  bank: { repeat: "keyed", refusal: Declined },
+  bank: { repeat: "keyed", refusal: Declined, rejectsRepeats: false },
   /** These two ignore keys. */
   wire: { repeat: "never", refusal: Declined },
   lookup: { repeat: "safe" },

@@ -34,7 +34,7 @@ const exchange = Effect.fnUntraced(function* (...answers: ReadonlyArray<Answer>)
   /** Starts a release, which makes one attempt for each retry, and refunds after the errors that `refunds` accepts. */
   const release = Effect.fnUntraced(function* (
     payOut: Operation<Schema.Json, Schema.Json, any, never>,
-    { refunds = (error: any): boolean => error instanceof ProviderRefused, ownRetries = 0, retentionMs = 600_000 } = {},
+    { refunds = (error: any): boolean => error instanceof ProviderRefused, ownRetries = 0 } = {},
   ) {
     const pay = Action.make({
       name: "pay",
@@ -49,7 +49,7 @@ const exchange = Effect.fnUntraced(function* (...answers: ReadonlyArray<Answer>)
           Effect.map((id) => em.create(Credit, { id, amount: "" })),
         ),
     })
-    const { actions, sql } = yield* start(databases, [pay], { settings: { drainTimeoutMs: 0, retentionMs } })
+    const { actions, sql } = yield* start(databases, [pay], { settings: { drainTimeoutMs: 0, retentionMs: 600_000 } })
     const delivery = Effect.orDie(actions.get(ID))
     /** Waits until the delivery rests, and returns what it has booked, or else its code. */
     const ended = Effect.gen(function* () {
@@ -58,6 +58,7 @@ const exchange = Effect.fnUntraced(function* (...answers: ReadonlyArray<Answer>)
     })
     return {
       actions,
+      sql,
       ended,
       withdraw: Effect.andThen(actions.emit(Withdrawal, ""), ended),
       retry: Effect.andThen(actions.retry(ID), ended),
@@ -93,7 +94,7 @@ describe("keyFormat", () => {
     test(`a change to ${after} leaves an unanswered call its key`, function* () {
       const { post, release, keys } = yield* exchange(LOST, REFUSED, PAID)
       yield* Effect.scoped(Effect.flatMap(release(post({ keyFormat: before })), ({ withdraw }) => withdraw))
-      const { retry } = yield* release(post({ keyFormat: after }), { refunds: () => false })
+      const { retry } = yield* release(post({ keyFormat: after, rejectsRepeats: false }), { refunds: () => false })
       assert.deepEqual([yield* retry, yield* retry, keys()[1]], ["call_refused", "paid", keys()[0]])
       assert.match(keys()[0]!, old)
       assert.match(keys()[2]!, current)
@@ -112,13 +113,16 @@ describe("keyFormat", () => {
 })
 
 describe("rejectsRepeats", () => {
-  const rejecting = { rejectsRepeats: true }
-  const afterAnswer = { refunds: (error: any) => error.response !== null }
+  /** The row with which 0.12.0 noted that it had taken the rejection of a repeat for a refusal. */
+  const REFUSED_REPEAT = `insert into blockwatcher_provider_calls
+      (delivery, place, operation, arguments_hash, state, result, idempotency_key, sent_at)
+    values ('refused repeats:runtime', 1, 'payout', '', 'refused', 'pay', 'the-key', 0)`
 
-  test("if unset, a bulk retry skips a refused repeat until it is dismissed", function* () {
-    const { post, release } = yield* exchange(LOST, REFUSED, PAID)
-    const { actions, withdraw, retry } = yield* release(post(), { refunds: () => false })
-    assert.strictEqual(yield* Effect.andThen(withdraw, retry), "call_refused")
+  test("a bulk retry skips a refused repeat of 0.12.0 until it is dismissed", function* () {
+    const { post, release } = yield* exchange(REFUSED, PAID)
+    const { actions, sql, withdraw } = yield* release(post(), { refunds: () => false })
+    assert.strictEqual(yield* withdraw, "call_refused")
+    yield* sql(REFUSED_REPEAT)
     const retryAll = actions.retryAll({ states: ["parked"], action: "pay" })
     assert.deepInclude(yield* retryAll, { changed: 0, skipped: 1 })
     yield* actions.dismiss(ID)
@@ -135,9 +139,7 @@ describe("rejectsRepeats", () => {
   ] as const) {
     test(`parks a repeat that gets a ${status}, if needsNewKey says ${needsNewKey}`, function* () {
       const { post, release, keys } = yield* exchange(LOST, respond(status))
-      const { actions, withdraw, retry, resolve } = yield* release(
-        post({ ...rejecting, needsNewKey: () => needsNewKey }),
-      )
+      const { actions, withdraw, retry, resolve } = yield* release(post({ needsNewKey: () => needsNewKey }))
       assert.deepEqual([yield* withdraw, yield* retry], ["attempts_exhausted", "outcome_unknown"])
       assert.include(yield* actions.retryAll({ states: ["parked"] }), { changed: 0 })
       assert.deepEqual([yield* resolve(true), keys(), yield* actions.stuck], ["paid", [keys()[0]!, keys()[0]!], []])
@@ -146,25 +148,25 @@ describe("rejectsRepeats", () => {
 
   test("parks after a process ended during its call, and an operator ends a real refusal", function* () {
     const { bank, post, release, keys } = yield* exchange({ kind: "hang" }, REFUSED, REFUSED)
-    yield* release(post(rejecting)).pipe(
+    yield* release(post()).pipe(
       Effect.flatMap(({ actions }) => actions.emit(Withdrawal, "")),
       Effect.andThen(bank.waitUntil((requests) => requests.length === 1, 60_000)),
       Effect.scoped,
     )
-    const { ended, resolve } = yield* release(post(rejecting))
+    const { ended, resolve } = yield* release(post())
     assert.deepEqual([yield* ended, yield* resolve(false), new Set(keys()).size], ["outcome_unknown", "refunded", 2])
   })
 
   test("parks an action's own retry, although it declares no refusals and catches everything", function* () {
     const { post, release } = yield* exchange(LOST, REFUSED)
-    const payOut = { ...post(rejecting), refusal: Schema.Never }
+    const payOut = { ...post(), refusal: Schema.Never }
     const { withdraw, resolve } = yield* release(payOut, { refunds: () => true, ownRetries: 3 })
     assert.deepEqual([yield* withdraw, yield* resolve(true)], ["outcome_unknown", "paid"])
   })
 
   test("goes on repeating through an outage and a rate limit, and commits no guess", function* () {
     const { post, release, keys } = yield* exchange(LOST, respond(503), respond(429), LOST, PAID)
-    const { withdraw, retry } = yield* release({ ...post(rejecting), refusal: Schema.Never }, { refunds: () => true })
+    const { withdraw, retry } = yield* release({ ...post(), refusal: Schema.Never }, { refunds: () => true })
     yield* Effect.andThen(withdraw, Effect.replicateEffect(retry, 3))
     assert.deepEqual([yield* retry, new Set(keys()).size], ["paid", 1])
   })
@@ -181,24 +183,17 @@ describe("rejectsRepeats", () => {
     })
   }
 
-  for (const [status, refusal] of [[400, ProviderRefused]] as const) {
-    test(`if unset, a ${refusal ? "declared" : "guessed"} ${status} stands, with a fault until it is dismissed`, function* () {
-      const { post, release, keys } = yield* exchange(LOST, respond(status))
-      const booked = yield* release({ ...post(), refusal }, afterAnswer).pipe(
-        Effect.flatMap(({ withdraw, retry }) => Effect.andThen(withdraw, retry)),
-        Effect.scoped,
-      )
-      assert.strictEqual(booked, "refunded")
-      const { actions } = yield* release(post(rejecting), { retentionMs: 1 })
-      yield* waitFor("the delivery is removed", Effect.orDie(actions.count()), (count) => count === 0)
-      const [fault] = yield* actions.stuck
-      assert.include(fault, { name: "pay", cause: "action_repeat_refused" })
-      assert.match(fault!.text, new RegExp(`${ID} .*payout.*${keys()[0]}`))
-      assert.strictEqual((yield* Effect.flip(actions.dismiss("runtime:2")))._tag, "DeliveryRefused")
-      yield* actions.dismiss(ID)
-      assert.isEmpty(yield* actions.stuck)
-    })
-  }
+  test("a refused repeat of 0.12.0 outlives its delivery as a fault, until it is dismissed", function* () {
+    const { post, release } = yield* exchange()
+    const { actions, sql } = yield* release(post())
+    yield* sql(REFUSED_REPEAT)
+    const [fault] = yield* actions.stuck
+    assert.include(fault, { name: "pay", cause: "action_repeat_refused" })
+    assert.match(fault!.text, new RegExp(`${ID} .*payout.*the-key`))
+    assert.strictEqual((yield* Effect.flip(actions.dismiss("runtime:2")))._tag, "DeliveryRefused")
+    yield* actions.dismiss(ID)
+    assert.isEmpty(yield* actions.stuck)
+  })
 
   it("refuses wrong values", () => {
     const wrong: any = { name: "a", url: "http://127.0.0.1", repeat: "never", keyFormat: "UUID", rejectsRepeats: "yes" }
