@@ -66,6 +66,7 @@ const makeActions = (failing: boolean, providerCalls: Array<string>) => {
       input: Schema.String,
       output: Schema.String,
       refusal: Schema.Never,
+      ...(repeat === "keyed" && { keyLastsMs: 30 * 86_400_000 }),
       call: (input, { key }) =>
         Effect.suspend(() => {
           providerCalls.push(`${name} ${key}`)

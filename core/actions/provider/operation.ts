@@ -35,7 +35,10 @@ export interface Operation<In = any, Out = any, E = any, R = any> {
    * required unless `repeat` is `safe`.
    */
   readonly refusal?: Schema.Codec<any, any> | undefined
-  /** How long the provider remembers a key. After that, an unanswered call is parked as `outcome_unknown`. */
+  /**
+   * How long the provider remembers a key. After that, an unanswered call is parked as `outcome_unknown`. Default: 24
+   * hours.
+   */
   readonly keyLastsMs?: number | undefined
   /**
    * The format of new keys: 64 hex digits, which is the default, or a UUID of version 4. A call that is already recorded

@@ -71,5 +71,10 @@ export const keyAfter = (
  */
 const KEY_MARGIN = { share: 0.1, maxMs: 300_000 }
 
-export const hasKeyExpired = ({ keyLastsMs }: Operation, { sentAt }: RecordedCall, now: number): boolean =>
-  keyLastsMs !== undefined && now - sentAt >= keyLastsMs - Math.min(keyLastsMs * KEY_MARGIN.share, KEY_MARGIN.maxMs)
+/** How long a provider remembers a key, unless its operation says otherwise. A day is the usual promise. */
+export const keyLifeMs = ({ keyLastsMs = 86_400_000 }: Operation): number => keyLastsMs
+
+export const hasKeyExpired = (operation: Operation, { sentAt }: RecordedCall, now: number): boolean => {
+  const lifeMs = keyLifeMs(operation)
+  return now - sentAt >= lifeMs - Math.min(lifeMs * KEY_MARGIN.share, KEY_MARGIN.maxMs)
+}

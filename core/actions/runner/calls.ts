@@ -34,7 +34,7 @@ import { outsideCaller } from "../staging/contexts.ts"
 import { recordCall, type RecordedCall } from "../store/calls.ts"
 import { holdRuns, Overtaken, type RunId } from "../store/records.ts"
 import type { Store } from "../store/store.ts"
-import { hasKeyExpired, keyAfter, nextStep, type Request } from "./call-rules.ts"
+import { hasKeyExpired, keyAfter, keyLifeMs, nextStep, type Request } from "./call-rules.ts"
 import type { Job } from "./job.ts"
 import { asFailed, blockedBy, isRetriedBy, mayContinueAfter, needsOperator, type OpenCall } from "./open-call.ts"
 import { diverged, RunStopped, unhandledRefusal, unknownOutcome, type RunVerdict } from "./verdict.ts"
@@ -73,9 +73,9 @@ const outcomeOf = (open: OpenCall, exit: Exit.Exit<unknown, unknown>): Effect.Ef
   return provenOutcome(operation, exit.cause, isRepeat)
 }
 
-const expiredKey = (call: RecordedCall, { keyLastsMs }: Operation): RunVerdict => {
+const expiredKey = (call: RecordedCall, operation: Operation): RunVerdict => {
   const sentAt = new Date(call.sentAt).toISOString()
-  return unknownOutcome(call, `its key was first sent at ${sentAt} and lasts only ${keyLastsMs} ms`)
+  return unknownOutcome(call, `its key was first sent at ${sentAt} and lasts only ${keyLifeMs(operation)} ms`)
 }
 
 const rejectedRepeat = (call: RecordedCall, cause: Cause.Cause<unknown>): RunVerdict =>

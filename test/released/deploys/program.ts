@@ -70,7 +70,15 @@ const paying = (names: Names) =>
     ...names,
     on: EVENTS.withdrawal,
     retry,
-    calls: { payOut: Provider.post({ name: "bank.payout", url: urls.bank, repeat: "keyed", input: Amount }) },
+    calls: {
+      payOut: Provider.post({
+        name: "bank.payout",
+        url: urls.bank,
+        repeat: "keyed",
+        keyLastsMs: 30 * 86_400_000,
+        input: Amount,
+      }),
+    },
     run: async ({ em, calls, event: { payload } }) => {
       await calls.payOut(payload)
       em.create(Entry, { ledger: "paid", item: payload.value, change: 1 })

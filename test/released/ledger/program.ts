@@ -112,6 +112,7 @@ const actions = [
         name: "bank.payout",
         url: urls.bank,
         repeat: "keyed",
+        keyLastsMs: 30 * 86_400_000,
         input: Amount,
         keyFormat: settings.keyFormat,
       }),

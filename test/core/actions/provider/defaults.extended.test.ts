@@ -63,5 +63,14 @@ for (const database of ["SQLite", "PostgreSQL"] as const) {
       clock.jump(72 * HOUR_MS)
       assert.deepEqual([yield* retry, bank.paid], [{ balance: 90, parked: 0 }, 10])
     })
+
+    test("a retry after three days is parked, because the bank may have forgotten the key", function* (books) {
+      const { bank, url } = yield* startBank({ statuses: [504] })
+      const { withdraw, retry, clock } = yield* startExchange(books, post(url))
+      yield* withdraw(60)
+      clock.jump(72 * HOUR_MS)
+      bank.keys.clear()
+      assert.deepEqual([yield* retry, bank.paid], [{ balance: 40, parked: 1 }, 60])
+    })
   })
 }

@@ -49,7 +49,7 @@ const PROVIDERS = {
     needsNewKey: (error: unknown) => error instanceof StoredError,
   },
   /** Keeps the keys of payments for ever, and decides again after a refusal. */
-  bank: { repeat: "keyed", refusal: Declined, rejectsRepeats: false },
+  bank: { repeat: "keyed", refusal: Declined, rejectsRepeats: false, keyLastsMs: Number.MAX_SAFE_INTEGER },
   /** These two ignore keys. */
   wire: { repeat: "never", refusal: Declined },
   lookup: { repeat: "safe" },
