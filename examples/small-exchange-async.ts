@@ -66,5 +66,5 @@ export const exchange = await Blockwatcher.start({
 })
 /** Requests a withdrawal. A double click sends the same `requestId`, and is paid once. */
 export const withdraw = (requestId: string, from: string, value: bigint) =>
-  exchange.emit(Withdrawal, { from, value }, { key: `${from}:${requestId}`, samePayload: true })
+  exchange.emit(Withdrawal, { from, value }, { key: `${from}:${requestId}` })
 if (import.meta.main) process.once("SIGINT", exchange.stop).once("SIGTERM", exchange.stop)

@@ -64,5 +64,5 @@ export const exchange = Blockwatcher.layer({
 })
 /** Requests a withdrawal. A double click sends the same `requestId`, and is paid once. */
 export const withdraw = (requestId: string, from: string, value: bigint) =>
-  Actions.use(({ emit }) => emit(Withdrawal, { from, value }, { key: `${from}:${requestId}`, samePayload: true }))
+  Actions.use(({ emit }) => emit(Withdrawal, { from, value }, { key: `${from}:${requestId}` }))
 if (import.meta.main) NodeRuntime.runMain(Layer.launch(exchange))

@@ -129,9 +129,15 @@ export class ResultInvalid extends Schema.TaggedError<ResultInvalid>()("ResultIn
 export class EmitRefused extends Schema.TaggedError<EmitRefused>()("EmitRefused", {
   type: Schema.String,
   reason: Schema.String,
+  /** The id of the event that already has the key, if this one was refused for its other payload. */
+  earlier: Schema.optionalKey(Schema.String),
 }) {
   override get message() {
-    return `an event "${this.type}" was not emitted: ${this.reason}`
+    const refusal = `an event "${this.type}" was not emitted: ${this.reason}`
+    // This comes first, so that nobody concludes that the request will not be paid.
+    if (this.earlier !== undefined)
+      return `the earlier event ${this.earlier} stands and will be handled, but ${refusal}`
+    return refusal
   }
   override set message(text: string) {
     replaceMessage(this, text)

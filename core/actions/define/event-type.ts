@@ -34,14 +34,14 @@ export interface EventKey {
    * declare const Withdrawal: EventType<"withdrawal", { customer: string; cents: number }>
    *
    * const withdraw = (customer: string, requestId: string, cents: number) =>
-   *   runtime.emit(Withdrawal, { customer, cents }, { key: `${customer}:${requestId}`, samePayload: true })
+   *   runtime.emit(Withdrawal, { customer, cents }, { key: `${customer}:${requestId}` })
    * ```
    */
   readonly key?: string
   /**
-   * Whether a repeat of `key` with another payload fails with `EmitRefused`, as long as the first event is stored. By
-   * default, it is dropped with a warning, so a withdrawal of 250 that reuses the key of one of 10 seems to succeed.
-   * An action's events are stored when its run commits, so there the refusal fails the delivery.
+   * Whether a repeat of `key` with another payload fails with `EmitRefused`, as long as the first event is stored.
+   * Otherwise it is dropped with a warning. Default: true, except in the run of an action. A run's events are stored when
+   * it commits, so there the refusal fails the delivery.
    */
   readonly samePayload?: boolean
 }

@@ -172,15 +172,18 @@ export const makeEmit = (written: Store, write: EventWriter, runner: Runner, key
       const run = joinedRun(tx ?? em)
       const tenantOfRun = run?.store === written ? run.cause.tenant : stagedRunOf(em)?.limit?.tenant
       const tenant = tenantOfRun ?? options.tenant ?? null
+      const emittingRun = run ?? currentRun()
+      // The sender of a request can be told of a refusal. In a run, it would also stop the run's writes, such as a credit.
+      const isRequest = options.key !== undefined && emittingRun === undefined
       const event: NewEvent = {
-        ...(yield* identifyEvent(written, type.name, tenant, options)),
+        ...(yield* identifyEvent(written, type.name, tenant, options, isRequest)),
         type: type.name,
         version: type.version,
         payload: yield* Effect.fromResult(writerOf(type)(payload)),
         tenant,
         traceparent: yield* currentTraceparent,
         depth: 0,
-        mayBeRepeat: (run ?? currentRun())?.parksEvents === true,
+        mayBeRepeat: emittingRun?.parksEvents === true,
         emitter: yield* Effect.context<never>(),
       }
       const emission = { write, event, now: yield* Clock.currentTimeMillis }

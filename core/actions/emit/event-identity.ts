@@ -35,10 +35,11 @@ export const identifyEvent = (
   type: string,
   tenant: string | null,
   options: EventKey,
+  samePayloadByDefault = false,
 ): Effect.Effect<Pick<NewEvent, "id" | "isKeyed" | "needsSamePayload">, EmitRefused> => {
   const reason = problemOf(options)
   if (reason !== undefined) return Effect.fail(new EmitRefused({ type, reason }))
-  const { key, samePayload: needsSamePayload = false } = options
+  const { key, samePayload: needsSamePayload = samePayloadByDefault } = options
   if (key === undefined)
     return Effect.sync(() => ({ id: marked(randomUUID(), testId), isKeyed: false, needsSamePayload }))
   const digits = hash("sha256", JSON.stringify([type, tenant, testId + key]), "hex")

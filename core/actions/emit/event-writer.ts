@@ -56,7 +56,9 @@ const changedWarning = ({ id, type }: NewEvent): string =>
 const changedRefusal = ({ id, type }: NewEvent): EmitRefused =>
   new EmitRefused({
     type,
-    reason: `it repeats the key of event ${id} with another payload; if it is a different request, emit it with a key of its own`,
+    earlier: id,
+    reason:
+      "it repeats that event's key with another payload; if it is a different request, emit it with a key of its own",
   })
 
 const warn = (event: NewEvent, text: (event: NewEvent) => string): void =>

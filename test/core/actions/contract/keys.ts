@@ -62,9 +62,12 @@ export const keys = (test: Test): void => {
     Effect.gen(function* () {
       const { lines, collect } = repeatWarnings()
       const started = yield* start(databases, [pay])
+      const lenient = { key: "k", samePayload: false }
       const request = (id: string, amount: bigint) =>
         started.orm.em.fork().transactional(async (em) => {
-          await Effect.runPromise(collect(started.actions.emit(Deposited, { id: "secret", amount }, { key: "k", em })))
+          await Effect.runPromise(
+            collect(started.actions.emit(Deposited, { id: "secret", amount }, { ...lenient, em })),
+          )
           em.create(Account, { id, balance: "0" })
           if (id === "rolled back") throw new Error(id)
         })
@@ -72,7 +75,7 @@ export const keys = (test: Test): void => {
       yield* wait(() => Promise.all([request("a", 1n), request("b", 1n)]))
       assert.isEmpty(lines)
       yield* wait(() => request("c", 2n))
-      const id = yield* collect(started.actions.emit(Deposited, PAYOUT, { key: "k" }))
+      const id = yield* collect(started.actions.emit(Deposited, PAYOUT, lenient))
       assert.lengthOf(lines, 2)
       assert.include(lines[0], id)
       assert.notInclude(lines[0], "secret")

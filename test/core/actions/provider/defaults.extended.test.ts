@@ -1,10 +1,11 @@
 /* With default settings, a withdrawal is paid, refunded or parked, and never two of those. */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Schema, type Scope } from "effect"
-import { Provider } from "../../../../core/index.ts"
+import { EventType, Provider } from "../../../../core/index.ts"
 import { HOUR_MS } from "../../../support/constants.ts"
 import { postgresServer } from "../../../support/postgres-server.ts"
-import { type Books, booksOnPostgres, booksOnSqlite, startBank, startExchange } from "./exchange.ts"
+import { start } from "../program.ts"
+import { type Books, booksOnPostgres, booksOnSqlite, Requested, startBank, startExchange } from "./exchange.ts"
 
 const postgres = postgresServer()
 
@@ -71,6 +72,32 @@ for (const database of ["SQLite", "PostgreSQL"] as const) {
       clock.jump(72 * HOUR_MS)
       bank.keys.clear()
       assert.deepEqual([yield* retry, bank.paid], [{ balance: 40, parked: 1 }, 60])
+    })
+
+    test("a second withdrawal that reuses a key is refused, and the first is paid", function* (books) {
+      const { bank, url } = yield* startBank()
+      const { actions, settled } = yield* startExchange(books, post(url))
+      const id = yield* actions.emit(Requested, 10, { key: "request" })
+      assert.strictEqual(yield* actions.emit(Requested, 10, { key: "request" }), id)
+      const { message } = yield* Effect.flip(actions.emit(Requested, 25, { key: "request" }))
+      assert.match(message, new RegExp(`earlier event ${id} .*stands and will be handled.*another payload`))
+      yield* actions.emit(Requested, 25, { key: "another request" })
+      assert.deepEqual([yield* settled, bank.paid], [{ balance: 65, parked: 0 }, 35])
+    })
+
+    test("a run credits although it repeats a key with another payload, or nobody gets its event", function* (books) {
+      const Notice = EventType.make({ name: "notice", version: 1, schema: Schema.Int })
+      const Bonus = EventType.make({ name: "bonus", version: 1, schema: Schema.Int })
+      const credit = books.booking("credit", Requested, 1, async (emit, amount) => {
+        await emit(Notice, amount, { key: "payment" })
+        await emit(Bonus, amount, { key: "payment" })
+      })
+      const { actions, until } = yield* start(books.databases, [credit, books.booking("bonus", Bonus, 1)])
+      for (const count of [1, 2]) {
+        yield* actions.emit(Requested, 10 * count)
+        yield* Effect.andThen(until("succeeded", "credit", count), until("succeeded", "bonus"))
+      }
+      assert.strictEqual(yield* books.balance, 140)
     })
   })
 }
