@@ -24,7 +24,8 @@ export interface EventKey {
   /**
    * An idempotency key: the name of the request or payout that the event stands for. Only the first emit with a type,
    * tenant and key stores an event, however late a repeat comes. The other writes in a repeat's transaction still
-   * commit, so debit an account in the event's action and not beside `emit`.
+   * commit, so debit an account in the event's action and not beside `emit`. Outside a run, an emit with a key fails
+   * with `EmitRefused` if no action subscribes to its type.
    *
    * @example
    * ```ts

@@ -177,6 +177,7 @@ export const makeEmit = (written: Store, write: EventWriter, runner: Runner, key
       const isRequest = options.key !== undefined && emittingRun === undefined
       const event: NewEvent = {
         ...(yield* identifyEvent(written, type.name, tenant, options, isRequest)),
+        needsRecipient: isRequest,
         type: type.name,
         version: type.version,
         payload: yield* Effect.fromResult(writerOf(type)(payload)),

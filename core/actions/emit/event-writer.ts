@@ -48,6 +48,14 @@ const unheardWarning = ({ id, type, isKeyed }: NewEvent): string =>
   "delivered; add one to the option actions, or start the worker first" +
   (isKeyed ? `, and then emit event ${id} again, whose key is still free` : "")
 
+const unheardRefusal = ({ type }: NewEvent): EmitRefused =>
+  new EmitRefused({
+    type,
+    reason:
+      "no action subscribes to it, so it would never be handled; add one to the option actions, or start the worker first " +
+      "and give this process the same eventStore, and then emit it again with the same key",
+  })
+
 /** Keys and payloads may be private, so this names only the event. */
 const changedWarning = ({ id, type }: NewEvent): string =>
   `an event "${type}" repeats the key of event ${id} with another payload, and was dropped; ` +
@@ -66,7 +74,8 @@ const warn = (event: NewEvent, text: (event: NewEvent) => string): void =>
 
 /**
  * Writes the events that repeat no key in the transaction of a session, each with its deliveries. It throws `EmitRefused` if
- * an event with `needsSamePayload` is a changed repeat. That event has written nothing, but the caller must roll back any others.
+ * an event with `needsSamePayload` is a changed repeat, or if no action would get one with `needsRecipient`. That event has
+ * written nothing, but the caller must roll back any others.
  */
 export type EventWriter = (session: Session, events: ReadonlyArray<NewEvent>, now: number) => Promise<void>
 
@@ -86,11 +95,13 @@ export const makeEventWriter = (
       ...registry.subscribers(type).map((action) => ({ type, action, isParked: false })),
       ...(routing?.recipientsOf(type) ?? []),
     ])
+    const isHeard = ({ type }: NewEvent) => recipients.some((one) => one.type === type)
+    const lost = events.find((event) => event.needsRecipient && !isHeard(event))
+    if (lost !== undefined) throw unheardRefusal(lost)
     for (const event of events.filter(({ isKeyed }) => isKeyed)) {
       const actions = recipients.filter(({ type }) => type === event.type).map(({ action }) => action)
       keysElsewhere.check(event, actions, now)
     }
-    const isHeard = ({ type }: NewEvent) => recipients.some((one) => one.type === type)
     const identified = events.map((event) => (isHeard(event) ? event : asUnheard(event)))
     const { firsts, repeats } = await takeKeys(session, identified, now)
     await writeEvents(session, firsts, recipients, now)

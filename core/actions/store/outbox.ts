@@ -8,6 +8,8 @@ export interface NewEvent {
   readonly isKeyed: boolean
   /** Whether it is refused if its key has a stored event with another payload. */
   readonly needsSamePayload: boolean
+  /** Set if it is refused when no action would get it. */
+  readonly needsRecipient?: boolean
   readonly type: string
   readonly version: number
   /** Its payload's JSON. */

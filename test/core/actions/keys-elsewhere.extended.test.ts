@@ -2,7 +2,7 @@
 import { assert, it } from "@effect/vitest"
 import { MikroORM } from "@mikro-orm/sqlite"
 import { Effect, Layer, Logger } from "effect"
-import { type Action, EventStore, layerSqlite } from "../../../core/index.ts"
+import { Action, EventStore, layerSqlite } from "../../../core/index.ts"
 import { temporaryFolder } from "../../support/process.ts"
 import { wait, waitFor } from "../../support/wait.ts"
 import { Deposited, Noted } from "./contract/fixtures.ts"
@@ -41,6 +41,11 @@ const runYesterday = Effect.fnUntraced(function* (databases: Databases) {
 
 const request = ({ actions }: Started, options = {}) => actions.emit(Deposited, PAYOUT, { key: "secret", ...options })
 
+/** Makes the request in a run, whose emit is not refused if no action in its store would get the event. */
+const ask = Action.make({ name: "ask", on: Noted, run: ({ emit }) => emit(Deposited, PAYOUT, { key: "secret" }) })
+const requestInRun = ({ actions, until }: Started) =>
+  Effect.andThen(actions.emit(Noted, { text: "" }), until("succeeded", "ask"))
+
 /** Runs a script that stops right after its work, and returns its warnings about stores. */
 const runScript = Effect.fnUntraced(function* (
   databases: Databases,
@@ -58,14 +63,16 @@ const faultsOf = ({ actions }: Started) =>
 
 it.live.each([
   { worker: "program", script: "runtime", has: [], says: /into the event store "runtime".*store "program"/ },
-  { worker: "runtime", script: "program", has: [], says: /into the event store "program".*store "runtime"/ },
+  { worker: "runtime", script: "program", has: [ask], says: /into the event store "program".*store "runtime"/ },
   { worker: "program", script: "runtime", has: [pay], says: /into the event store "runtime".*store "program"/ },
-  { worker: "program", script: "other", has: [], says: /"program", but .* another database with that name/ },
+  { worker: "program", script: "other", has: [ask], says: /"program", but .* another database with that name/ },
 ] as const)("a script on $script beside a worker on $worker is warned once, and leaves a fault (%#)", (given) =>
   Effect.gen(function* () {
     const databases = yield* makeDatabases
     const worker = yield* startWorker(databases[given.worker])
-    const lines = yield* runScript(databases[given.script], given.has, (one) => Effect.replicateEffect(request(one), 2))
+    const work = (one: Started): Effect.Effect<unknown, unknown> =>
+      given.script === "runtime" ? Effect.replicateEffect(request(one), 2) : requestInRun(one)
+    const lines = yield* runScript(databases[given.script], given.has, work)
     assert.lengthOf(lines, 1)
     assert.match(lines[0]!, given.says)
     assert.notInclude(lines[0], "secret")
@@ -73,6 +80,16 @@ it.live.each([
     assert.isEmpty(others)
     assert.strictEqual(fault?.name, "pay")
     assert.match(fault!.text, given.says)
+  }),
+)
+
+it.live("a script's keyed emit is refused if the action that subscribes never reads its store", () =>
+  Effect.gen(function* () {
+    const { runtime, program } = yield* makeDatabases
+    const worker = yield* startWorker(runtime)
+    const { message } = yield* Effect.flip(request(yield* start(program, [])))
+    assert.include(message, "the same eventStore")
+    assert.isEmpty(yield* faultsOf(worker))
   }),
 )
 
@@ -99,7 +116,7 @@ it.live(
       const worker = yield* startWorker(program)
       for (const has of [[], [pay]]) assert.isEmpty(yield* runScript(program, has))
       const harmless = ({ actions }: Started) =>
-        Effect.andThen(actions.emit(Deposited, PAYOUT), actions.emit(Noted, { text: "" }, { key: "k" }))
+        Effect.andThen(actions.emit(Deposited, PAYOUT), Effect.flip(actions.emit(Noted, { text: "" }, { key: "k" })))
       assert.isEmpty(yield* runScript(runtime, [], harmless))
       assert.isEmpty(yield* faultsOf(worker))
     }),

@@ -45,7 +45,8 @@ export const keys = (test: Test): void => {
 
   test("any text is a key of its own for each type and tenant, and anything else is refused", (databases) =>
     Effect.gen(function* () {
-      const { actions, sql } = yield* start(databases, [pay])
+      const note = Action.make({ name: "note", on: Noted, run: () => Effect.void })
+      const { actions, sql } = yield* start(databases, [pay, note])
       const huge = "k".repeat(1_000_000)
       const texts = ["a", "A", "a ", "a\0", "\ud800", "\ud801", "'?$1", huge, `${huge}k`]
       const all = [...texts.map((key) => ({ key })), ...["", "null"].map((tenant) => ({ key: "a", tenant }))]

@@ -120,14 +120,16 @@ export const releases = (test: Test): void => {
       assert.deepStrictEqual([keys.length, keys[2]], [3, keys[0]])
     }))
 
-  test("an event that reaches nobody leaves its key free", (databases) =>
+  test("a run's event that reaches nobody leaves its key free", (databases) =>
     Effect.gen(function* () {
-      const { actions } = yield* start(databases, [])
-      const twice = Effect.replicateEffect(actions.emit(Noted, { text: "a" }, { key: "a" }), 2)
-      yield* twice
+      const request = [Noted, { text: "a" }, { key: "a" }] as const
+      const ask = Action.make({ name: "ask", on: Deposited, run: ({ emit }) => emit(...request) })
+      const { actions, until } = yield* start(databases, [ask])
+      yield* actions.emit(Deposited, { id: "a", amount: 1n })
+      yield* until("succeeded", "ask")
       yield* start(databases, [Action.make({ name: "pay", on: Noted, run })])
-      yield* twice
-      assert.strictEqual(yield* actions.count({}), 1)
+      yield* Effect.replicateEffect(actions.emit(...request), 2)
+      assert.strictEqual(yield* actions.count({ action: "pay" }), 1)
     }))
 
   test("neither a shared action nor another subscriber takes the place of a worker that is down", (databases) =>

@@ -1,6 +1,6 @@
 /* With default settings, a withdrawal is paid, refunded or parked, and never two of those. */
 import { assert, describe, it } from "@effect/vitest"
-import { Effect, Schema, type Scope } from "effect"
+import { Effect, Result, Schema, type Scope } from "effect"
 import { EventType, Provider } from "../../../../core/index.ts"
 import { HOUR_MS } from "../../../support/constants.ts"
 import { postgresServer } from "../../../support/postgres-server.ts"
@@ -98,6 +98,18 @@ for (const database of ["SQLite", "PostgreSQL"] as const) {
         yield* Effect.andThen(until("succeeded", "credit", count), until("succeeded", "bonus"))
       }
       assert.strictEqual(yield* books.balance, 140)
+    })
+
+    test("a keyed withdrawal that no action would get is refused, and is paid when it is repeated", function* (books) {
+      const early = yield* start(books.databases, [])
+      const request = Effect.result(early.actions.emit(Requested, 60, { key: "request" }))
+      const [keyed] = yield* Effect.all([request, early.actions.emit(Requested, 1)], { concurrency: 2 })
+      assert.match(Result.isFailure(keyed) ? keyed.failure.message : "", /no action subscribes/)
+
+      const { bank, url } = yield* startBank()
+      const { actions, settled } = yield* startExchange(books, post(url))
+      yield* actions.emit(Requested, 60, { key: "request" })
+      assert.deepEqual([yield* settled, bank.paid], [{ balance: 40, parked: 0 }, 60])
     })
   })
 }
