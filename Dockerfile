@@ -17,6 +17,7 @@ RUN npm pkg delete devDependencies workspaces peerDependenciesMeta \
 FROM node:24-slim
 COPY --from=build /out/app /app
 COPY --from=build --chown=1000:1000 /out/data /data
+# The server listens on all addresses, so it starts only with BLOCKWATCHER_API_TOKEN or BLOCKWATCHER_TOKENS_FILE.
 ENV PATH=/app/bin:$PATH \
   NODE_ENV=production \
   NODE_OPTIONS=--max-semi-space-size=32 \

@@ -9,11 +9,12 @@ import { DeadLetters } from "../core/services/dead-letters.ts"
 import type { AccessOptions } from "./access/access.ts"
 import type { Services } from "./graphql/services.ts"
 import { GRAPHQL_PATH } from "./graphql/yoga.ts"
+import { isLoopback } from "./http/guard.ts"
 import { makeHandlers } from "./http/handlers.ts"
 import { type GraphqlHandlers, mount, type MountOptions } from "./http/mount.ts"
 import { originOf } from "./http/origin.ts"
 
-/** The server could not listen. */
+/** The server could not listen. `code` is that of the system, or `TOKEN_REQUIRED`. */
 export class ListenError extends Schema.TaggedError<ListenError>()("ListenError", {
   host: Schema.String,
   port: Schema.Number,
@@ -23,6 +24,8 @@ export class ListenError extends Schema.TaggedError<ListenError>()("ListenError"
   override get message() {
     const where = `${this.host}:${this.port}`
     switch (this.code) {
+      case "TOKEN_REQUIRED":
+        return `cannot listen on ${where} without a token: anyone who can reach it could change everything. Pass token, tokensFile or authenticate, or listen on 127.0.0.1.`
       case "EADDRINUSE":
         return `cannot listen on ${where}: the port is in use. Stop the process that uses it, or set BLOCKWATCHER_PORT to another one.`
       case "EACCES":
@@ -41,7 +44,7 @@ export class ListenError extends Schema.TaggedError<ListenError>()("ListenError"
 
 /** The options of `GraphqlServer.layer`: where the server listens, and who may call it. */
 export interface GraphqlServerOptions extends AccessOptions {
-  /** The address to listen on. Default: 127.0.0.1, which only this machine can reach. */
+  /** The address to listen on. Default: 127.0.0.1, which only this machine can reach. Beyond loopback, it needs a token. */
   readonly host?: string | undefined
   /** The port to listen on; 0 picks a free one. Default: 4000. */
   readonly port?: number | undefined
@@ -101,7 +104,7 @@ export class GraphqlServer extends Context.Service<
 
   /**
    * Serves the API of a runtime from `Blockwatcher.start` on a port of its own, until the runtime stops. Rejects with
-   * `ListenError`, or with a `TypeError` if the token is empty. Pass null to serve without a token.
+   * `ListenError`, or with a `TypeError` if the token is empty. Pass null to serve on loopback without a token.
    *
    * @example
    * ```ts
@@ -167,7 +170,8 @@ export class GraphqlServer extends Context.Service<
 
 const make = Effect.fnUntraced(function* (options: GraphqlServerOptions) {
   const { host = "127.0.0.1", port = 4000, closeTimeoutMs = 5000 } = options
-  const handlers = yield* makeHandlers(options, { _tag: "Standalone", host })
+  const handlers = yield* makeHandlers(options, { _tag: "Standalone" })
+  if (!handlers.hasToken && !isLoopback(host)) return yield* new ListenError({ host, port, code: "TOKEN_REQUIRED" })
   const server = createServer(handlers.handle)
   server.on("upgrade", (request, socket, head) => {
     if (handlers.upgrade(request, socket, head)) return

@@ -17,7 +17,6 @@ export const isLoopback = (host: string): boolean =>
   (isIP(host) === 4 && host.startsWith("127."))
 
 export interface GuardOptions {
-  readonly loopback: boolean
   /** Whether the server is the program's. Its CORS middleware may admit any page, so even an empty list is enforced. */
   readonly isMounted: boolean
   /** Whether requests need a token. Other sites cannot know it, so it makes the host and origin checks unnecessary. */
@@ -50,13 +49,13 @@ const refuseUnlisted = (
 }
 
 /**
- * Protects a server without a token from other sites that are open in a local browser. `Host` reveals DNS rebinding,
- * and `Origin` reveals cross-site requests.
+ * Protects a server without a token, which listens only on loopback, from other sites that are open in a local browser.
+ * `Host` reveals DNS rebinding, and `Origin` reveals cross-site requests.
  */
 export const guard = (options: GuardOptions, headers: IncomingHttpHeaders): Refusal | null => {
   if (options.hasToken) return refuseUnlisted(options, headers)
   const host = hostname(headers.host ?? "")
-  if (options.loopback && (host === null || !isLoopback(host))) {
+  if (host === null || !isLoopback(host)) {
     return {
       status: 403,
       code: "FORBIDDEN",

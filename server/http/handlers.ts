@@ -10,7 +10,7 @@ import { GRAPHQL_PATH, makeYoga, MAX_MESSAGE_BYTES } from "../graphql/yoga.ts"
 import { packageRoot } from "../package.ts"
 import { authenticateRequest } from "./credentials.ts"
 import { makeGraphiql, wantsGraphiql } from "./graphiql.ts"
-import { guard, isJson, isLoopback, notJson } from "./guard.ts"
+import { guard, isJson, notJson } from "./guard.ts"
 import { actionsHealth, canServe, healthBody, isReady } from "./health.ts"
 import { metricsBody, METRICS_TYPE } from "./metrics.ts"
 import { handleCors } from "./origins.ts"
@@ -21,9 +21,7 @@ import { isUpload, MAX_UPLOAD_BYTES } from "./upload.ts"
 import { makeWebSocketEndpoint } from "./websocket.ts"
 
 /** Where the control plane is served. A prefix begins with a slash, and does not end with one. */
-type Place =
-  | { readonly _tag: "Standalone"; readonly host: string }
-  | { readonly _tag: "Mounted"; readonly prefix: string }
+type Place = { readonly _tag: "Standalone" } | { readonly _tag: "Mounted"; readonly prefix: string }
 
 /** A request from whose `url` a framework may have cut the path of a middleware, as Express does. */
 type RoutedRequest = IncomingMessage & { readonly originalUrl?: string }
@@ -47,7 +45,7 @@ export const makeHandlers = Effect.fnUntraced(function* (
   const { hasToken } = access
   const yoga = makeYoga(services)
   const uploads = makeYoga(services, MAX_UPLOAD_BYTES)
-  const guardOptions = { loopback: !isMounted && isLoopback(place.host), isMounted, hasToken, allowedOrigins }
+  const guardOptions = { isMounted, hasToken, allowedOrigins }
   const webSocket = makeWebSocketEndpoint({ yoga, services, access, guard: guardOptions })
   const graphiql = yield* makeGraphiql(hasToken)
   const serveConsole = yield* makeConsole(packageRoot, prefix)
@@ -168,5 +166,5 @@ export const makeHandlers = Effect.fnUntraced(function* (
     for (const stream of [...responses, ...sockets]) stream.destroy()
   })
 
-  return { isOurs: (request: IncomingMessage) => pathOf(request) !== null, handle, upgrade, close }
+  return { hasToken, isOurs: (request: IncomingMessage) => pathOf(request) !== null, handle, upgrade, close }
 })

@@ -47,17 +47,26 @@ const stoppingWithin = (drainTimeoutMs: number) =>
     )
   }, Effect.scoped)
 
-/** Shows ignored settings as faults. Fails instead if the API would be open only because `.env` was not read. */
-const reportIgnored = Effect.fnUntraced(function* (environment: Environment) {
-  const ignored = new Map(environment.ignored)
+/** Fails if the API would be open to other machines, or open only because `.env` was not read. */
+const refuseOpenApi = Effect.fnUntraced(function* ({ apiToken, tokensFile, host }: Environment) {
+  if (apiToken !== null || tokensFile !== null) return
   const unread = unreadDotEnv()
-  if (unread !== null && environment.apiToken === null && environment.tokensFile === null) {
+  if (unread !== null) {
     const problem = `${unread}. It may hold the token, without which the API would be open. Correct the file or its permissions, or remove it`
     return yield* new EnvironmentRefused({ problems: [problem] })
   }
+  if (!isLoopback(host)) {
+    const problem = `BLOCKWATCHER_HOST is ${JSON.stringify(host)}, where anyone who reaches the port could change everything: set BLOCKWATCHER_API_TOKEN, for example to the output of \`openssl rand -hex 32\`, or listen on 127.0.0.1`
+    return yield* new EnvironmentRefused({ problems: [problem] })
+  }
+})
+
+/** Shows ignored settings as faults. */
+const reportIgnored = Effect.fnUntraced(function* (environment: Environment) {
+  const ignored = new Map(environment.ignored)
   const ofDatabase = ignoredDatabaseOfDotEnv()
   if (ofDatabase !== null) yield* Effect.logWarning(ofDatabase)
-  const ofDotEnv = [unread, ofDatabase].filter((message) => message !== null)
+  const ofDotEnv = [unreadDotEnv(), ofDatabase].filter((message) => message !== null)
   if (ofDotEnv.length > 0) ignored.set(".env", ofDotEnv.join("; "))
   for (const [setting, message] of ignored) (yield* makeTrouble({ setting }))("setting_ignored", message)
 })
@@ -118,9 +127,6 @@ export const banner = (input: {
       : `  links    messages link to ${environment.publicUrl}/`,
     ...(tracing === null ? [] : [`  traces   ${tracing.endpoint.origin}${tracing.endpoint.pathname}`]),
     ...(access.length === 0 ? [] : [`  access   by ${access.join(" and ")}`]),
-    ...(access.length === 0 && !isLoopback(environment.host)
-      ? [`  access   OPEN: anyone who can reach ${environment.host} can change everything; set BLOCKWATCHER_API_TOKEN`]
-      : []),
     "  to stop  Ctrl-C",
     "",
     ...(devnet?.trial === undefined
@@ -172,6 +178,8 @@ export const runServer = <E>(
               : Layer.effectDiscard(survivePluginErrors(environment.pluginsDir)),
           ),
           Layer.provide(Layer.effectDiscard(reportIgnored(environment))),
+          // Before the engine, so that a refused start does not upgrade the database.
+          Layer.provide(Layer.effectDiscard(refuseOpenApi(environment))),
           // Closed last, so that the drain is traced too.
           Layer.provide(environment.tracing === null ? Layer.empty : loadTracing(environment.tracing)),
         ),
