@@ -297,7 +297,7 @@ groups:
         for: 2m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.instance }} cannot use its tokens file, so a removed token may still be valid."
+          summary: "{{ $labels.instance }} cannot use its tokens file, so none of its tokens is valid."
           description: "The server's log names the problem. The next start will fail."
 
       - alert: BlockwatcherSubscriptionUnmatched

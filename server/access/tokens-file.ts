@@ -5,7 +5,7 @@ import { ACTORS } from "../../core/definitions/audit/request.ts"
 import { type Diagnostic, positionsIn, type SeedDocument } from "../../core/definitions/seeds/document.ts"
 import { MAX_PROBLEMS } from "../../core/model/problem.ts"
 import { decodeText, notUtf8 } from "../../core/base/decode-text.ts"
-import { ANONYMOUS, API_TOKEN, type Caller, hasScope, type Scope, SCOPES } from "./caller.ts"
+import { ANONYMOUS, API_TOKEN, type Caller, type Scope, SCOPES } from "./caller.ts"
 
 /** The callers of a tokens file, by the SHA-256 of their tokens. */
 export type NamedTokens = ReadonlyMap<string, Caller>
@@ -96,36 +96,6 @@ const parseFile = (path: string, source: string) =>
       ? import("../../core/definitions/seeds/json.ts")
       : import("../../core/definitions/seeds/yaml.ts"),
   ).pipe(Effect.map(({ parse }) => parse(source)))
-
-/** The digests that an entry may mean. If it has no valid token, a misspelt key may hold one. */
-const digestsIn = (entry: Readonly<Record<string, unknown>>): ReadonlyArray<string> => {
-  const { token, sha256: digest } = entry
-  const values = isToken(token) || isDigest(digest) ? [token, digest] : Object.values(entry)
-  return values.filter(Predicate.isString).flatMap((value) => [sha256(value), value.toLowerCase()])
-}
-
-/**
- * What a refused file leaves of the current tokens. If it is still a list, those that it lacks are removed, and those
- * that it gives a lower scope are lowered. Otherwise all stay.
- */
-export const remainingTokens = Effect.fnUntraced(function* (
-  path: string,
-  source: string,
-  current: NamedTokens,
-): Effect.fn.Return<NamedTokens> {
-  const { documents, errors } = yield* parseFile(path, source)
-  const lists = documents.map(({ value }) => value).filter(Array.isArray)
-  if (errors.length > 0 || lists.length === 0) return current
-  const remaining = new Map<string, Caller>()
-  for (const entry of lists.flat().filter(Predicate.isObject)) {
-    const scope = scopeOf(entry["scope"])
-    for (const digest of digestsIn(entry)) {
-      const caller = remaining.get(digest) ?? current.get(digest)
-      if (caller !== undefined) remaining.set(digest, scope && hasScope(caller, scope) ? { ...caller, scope } : caller)
-    }
-  }
-  return remaining
-})
 
 /** Parses a tokens file, or fails with its first problems. One without entries has no tokens. */
 export const parseTokens = Effect.fnUntraced(function* (

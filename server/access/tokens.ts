@@ -1,9 +1,8 @@
 import { Effect, Equal, Redacted, Result } from "effect"
-import { firstFew } from "../../core/base/text.ts"
 import { makeTrouble } from "../../core/plugin/trouble.ts"
 import { currentToken, tokenPath } from "../environment/token-file.ts"
 import { API_TOKEN, type Caller } from "./caller.ts"
-import { type NamedTokens, parseTokens, readTokensText, remainingTokens, sha256 } from "./tokens-file.ts"
+import { type NamedTokens, parseTokens, readTokensText, sha256 } from "./tokens-file.ts"
 
 /** Tokens that the server knows. Only their digests are compared, so the time that it takes reveals no token. */
 export interface Tokens {
@@ -50,7 +49,7 @@ export const acceptingTokenIn = (path: string) => (token: Redacted.Redacted) =>
 
 /**
  * The tokens of a tokens file. To empty or delete it removes them all, as whoever does so expects. A file that is
- * invalid is a trouble. It grants nothing new, and takes away only what it clearly no longer grants.
+ * invalid is a trouble, and grants nothing, because the faulty edit may have been meant to revoke a token.
  */
 export const namedTokens = Effect.fnUntraced(function* (path: string) {
   const setTrouble = yield* makeTrouble()
@@ -68,19 +67,13 @@ export const namedTokens = Effect.fnUntraced(function* (path: string) {
     return yield* Effect.logInfo(`read the tokens file ${path}; valid tokens: ${current.size}`)
   })
 
-  const restrict = Effect.fnUntraced(function* (source: string | null, problem: string) {
-    const before = current
-    if (source !== null) current = yield* remainingTokens(path, source, before)
-    const lost = [...before].flatMap(([digest, { name, scope }]) => (current.get(digest)?.scope === scope ? [] : name))
-    const outcome = lost.length === 0 ? "or removed" : `(removed or lowered: ${firstFew(lost, 10)})`
-    yield* refuse(`the tokens file ${path} was refused, so no token was added ${outcome}: ${problem}`)
-  })
+  const revokeAll = (problem: string) => {
+    current = new Map()
+    return refuse(`the tokens file ${path} was refused, so none of its tokens is valid: ${problem}`)
+  }
 
   const apply = (contents: ReturnType<typeof readTokensText>) =>
-    Effect.fromResult(contents).pipe(
-      Effect.flatMap(accept),
-      Effect.catch((problem) => restrict(Result.getOrNull(contents), problem)),
-    )
+    Effect.fromResult(contents).pipe(Effect.flatMap(accept), Effect.catch(revokeAll))
 
   const first = readTokensText(path)
   yield* apply(first)

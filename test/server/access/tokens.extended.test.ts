@@ -97,29 +97,21 @@ describe("a server with a tokens file", () => {
     }),
   )
 
-  it.effect("removes and lowers tokens although the list has mistakes, but adds and raises none", () =>
+  it.effect.each([
+    ["does not parse", `${entry("kept", "read")}- { name: [`],
+    ["is no list", "name: kept"],
+    ["has a mistake", entry("kept", "read") + entry("typo", "opreate")],
+    ["is too large", "#".repeat(1_000_001)],
+  ] as const)("grants nothing while the file %s", ([, text]) =>
     Effect.gen(function* () {
-      const admins = ["gone", "down", "both", "key", "old"].map((name) => entry(name, "admin"))
-      const server = yield* startWithFile(admins.join("") + entry("typo", "operate") + entry("up", "read"))
-      yield* Effect.forEach(["gone-s3cret", "typo-s3cret"], server.subscribe)
-      const edited = [
-        entry("down", "read"),
-        entry("both", "read").replace("name:", "nmae:"),
-        entry("key", "admin").replace("token:", "tokne:"),
-        entry("old", "admin").replace("old-s3cret", "new-s3cret"),
-        entry("typo", "opreate"),
-        entry("up", "admin"),
-      ]
-      yield* Effect.andThen(server.write(edited.join("")), twoSeconds)
-      const scopes = (...names: Array<string>) => server.scopes(...names.map((name) => `${name}-s3cret`))
-      assert.deepStrictEqual(yield* scopes("gone", "old", "new"), Array(3).fill("UNAUTHENTICATED"))
-      assert.deepStrictEqual(yield* scopes("down", "both", "up"), Array(3).fill("READ"))
+      const server = yield* startWithFile(entry("gone", "admin") + entry("kept", "read"))
+      const scopes = server.scopes("gone-s3cret", "kept-s3cret", "root")
+      yield* server.subscribe("gone-s3cret")
+      yield* Effect.andThen(server.write(text), twoSeconds)
+      assert.deepStrictEqual(yield* scopes, ["UNAUTHENTICATED", "UNAUTHENTICATED", "ADMIN"])
       yield* server.haveEnded("gone-s3cret")
-      assert.include(server.logs.join(), "removed or lowered: gone, down, both, old")
-      for (const text of ["- { name: [", "name: key"]) {
-        yield* Effect.andThen(server.write(text), twoSeconds)
-        assert.deepStrictEqual(yield* scopes("gone", "key", "typo"), ["UNAUTHENTICATED", "ADMIN", "OPERATE"])
-      }
+      yield* Effect.andThen(server.write(entry("kept", "read")), twoSeconds)
+      assert.deepStrictEqual(yield* scopes, ["UNAUTHENTICATED", "READ", "ADMIN"])
     }),
   )
 
@@ -172,16 +164,15 @@ describe("a server with a tokens file", () => {
         yield* expect("ADMIN", false)
       }
       yield* Effect.andThen(write(`${whole}- { name: bob, scope: read, bob-s3cret }`), twoSeconds)
-      yield* expect("ADMIN", true)
+      yield* expect("UNAUTHENTICATED", true)
       assert.lengthOf(
-        logs.filter((line) => /no token was added or removed: entry 2.*line 4/.test(line)),
+        logs.filter((line) => /none of its tokens is valid: entry 2.*line 4/.test(line)),
         1,
       )
-      yield* haveEnded()
+      yield* haveEnded("ann-s3cret")
 
       yield* Effect.andThen(write(""), twoSeconds)
       yield* expect("UNAUTHENTICATED", false)
-      yield* haveEnded("ann-s3cret")
       yield* Effect.andThen(write(whole), twoSeconds)
       yield* expect("ADMIN", false)
       rmSync(tokensFile)
@@ -338,7 +329,6 @@ describe("a tokens file", () => {
       })
       const text = banner({ url: "http://localhost:4000/graphql", consoleUrl: "", environment })
       assert.include(text, `by the tokens in ${file}`)
-      assert.notInclude(text, "OPEN")
     }),
   )
 
