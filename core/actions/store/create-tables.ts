@@ -12,6 +12,7 @@ import {
   signsInAnnouncements,
   withoutOlderServers,
 } from "../../storage/migrations/older-servers.ts"
+import { REVOKE_ON_EVENT_TABLES } from "../../storage/postgres/web-roles.ts"
 import { CallersTransaction, holdsConnection, whenConnectionIsFree } from "./callers-transaction.ts"
 import { EventStoreUnusable, type EventTablesError } from "./error.ts"
 import { storeFailed } from "./failure.ts"
@@ -87,6 +88,7 @@ const migrate = async (store: string, session: Session, isAlive: IsAlive) => {
     for (const statement of statements(dialect)) await session.run(statement)
     await session.run("insert into blockwatcher_migrations (name, executed_at) values (?, ?)", [name, Date.now()])
   }
+  if (dialect.database === "postgres") await session.run(REVOKE_ON_EVENT_TABLES)
   return { signs: [], created: executed.size === 0 }
 }
 

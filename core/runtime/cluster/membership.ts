@@ -6,6 +6,7 @@ import * as SqlRunnerStorage from "effect/cluster/SqlRunnerStorage"
 import { SqlClient } from "effect/sql/SqlClient"
 import { CLUSTER_PREFIX } from "../../storage/backup/tables.ts"
 import type { ClusterStorage } from "../../storage/operations/cluster.ts"
+import { REVOKE_ON_CLUSTER_TABLES } from "../../storage/postgres/web-roles.ts"
 import { formatAddress, type HostPort } from "./options.ts"
 import { reconnecting } from "./reconnecting.ts"
 
@@ -31,6 +32,7 @@ export const keepRegistered = (
         Effect.provideService(SqlClient, sql),
         Effect.provide(config),
       )
+      yield* sql.unsafe(REVOKE_ON_CLUSTER_TABLES)
       const address = RunnerAddress.make(host, port)
       const register = runners.register(Runner.make({ address, groups: [], weight: 1 }), true)
       // This also deletes the expired rows of other servers.

@@ -1,5 +1,6 @@
 import { type NativeClient, type NativeResult, types, type Value } from "../postgres/native.ts"
 import { ONLY_OWN_SCHEMA, SCHEMA_NAME } from "../postgres/schema.ts"
+import { REVOKE_ON_COPIES } from "../postgres/web-roles.ts"
 import { BEFORE_UPGRADE, MIGRATIONS_TABLE, TABLES } from "./tables.ts"
 
 type Cell = string | number | null
@@ -33,5 +34,6 @@ export const keepBeforeUpgrade = async (client: NativeClient): Promise<void> => 
     await query(client, `DROP TABLE IF EXISTS ${BEFORE_UPGRADE}${table}`)
     if (existing.includes(table)) await query(client, `CREATE TABLE ${BEFORE_UPGRADE}${table} AS TABLE ${table}`)
   }
+  await query(client, REVOKE_ON_COPIES)
   await query(client, "COMMIT")
 }

@@ -71,7 +71,7 @@ export const CLUSTER_PREFIX = "blockwatcher_cluster"
  * The tables that effect/cluster creates when the first server joins. They only list running servers, so they are not
  * copied.
  */
-const CLUSTER_TABLES = ["runners", "locks", "runner_migrations"].map((name) => `${CLUSTER_PREFIX}_${name}`)
+export const CLUSTER_TABLES = ["runners", "locks", "runner_migrations"].map((name) => `${CLUSTER_PREFIX}_${name}`)
 
 /**
  * The names of the counters that number rows. SQLite keeps them in `counters`, and PostgreSQL in the sequences

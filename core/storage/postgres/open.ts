@@ -17,6 +17,7 @@ import { inSchema } from "./schema.ts"
 import { clientOptions, type ClientUse, type OnConnect } from "./session.ts"
 import { signsOfLife } from "./signs-of-life.ts"
 import { OWN_SCHEMA_ADVICE, unusable } from "./unusable.ts"
+import { REVOKE_ON_ALL_TABLES } from "./web-roles.ts"
 
 export interface Opened {
   readonly orm: MikroORM
@@ -82,6 +83,7 @@ const migrate = async (
     const logEnd = isUpgrade ? logUpgrade(context, database, orm.migrator, executed) : undefined
     if (isUpgrade) await keepBeforeUpgrade(lockHolder)
     await orm.migrator.up()
+    await lockHolder.query({ text: REVOKE_ON_ALL_TABLES })
     await lockHolder.query({ text: assignDatabaseId() })
     logEnd?.()
     return { signs: [] }
