@@ -11,6 +11,12 @@ export const PAGE_AUTHORIZATION = "blockwatcher-authorization"
 
 export const hasBasic = ({ authorization = "" }: IncomingHttpHeaders): boolean => /^basic /i.test(authorization)
 
+/** Whether a request has a valid token, or needs none. A request that sends none does not count as refused. */
+export const isAuthenticated = (access: Access, headers: IncomingHttpHeaders): Effect.Effect<boolean> =>
+  headers.authorization === undefined
+    ? Effect.succeed(!access.hasToken)
+    : Effect.isSuccess(access.authenticate(headers.authorization))
+
 /** Authenticates a request. A page is refused with 403, because a browser takes a 401 for a refusal of the host's password. */
 export const authenticateRequest = ({ authenticate }: Access, headers: IncomingHttpHeaders) => {
   const ofPage = headers[PAGE_AUTHORIZATION]

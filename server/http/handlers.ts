@@ -8,10 +8,10 @@ import { isConsolePath, makeConsole } from "../console/serve.ts"
 import type { Services } from "../graphql/services.ts"
 import { GRAPHQL_PATH, makeYoga, MAX_MESSAGE_BYTES } from "../graphql/yoga.ts"
 import { packageRoot } from "../package.ts"
-import { authenticateRequest } from "./credentials.ts"
+import { authenticateRequest, isAuthenticated } from "./credentials.ts"
 import { makeGraphiql, wantsGraphiql } from "./graphiql.ts"
 import { guard, isJson, notJson } from "./guard.ts"
-import { actionsHealth, canServe, healthBody, isReady } from "./health.ts"
+import { actionsHealth, canServe, healthBody, isReady, statusOf } from "./health.ts"
 import { metricsBody, METRICS_TYPE } from "./metrics.ts"
 import { handleCors } from "./origins.ts"
 import { refuseParsedBody } from "./parsed-body.ts"
@@ -93,11 +93,13 @@ export const makeHandlers = Effect.fnUntraced(function* (
       case "/healthz":
       case "/readyz":
       case "/servingz": {
-        // The body names networks and errors, and the program's server may be public.
+        // The program's server has health checks of its own, and may be public.
         if (isMounted) yield* authenticateRequest(access, request.headers)
+        const showsDetails = isMounted || (yield* isAuthenticated(access, request.headers))
         const health = yield* blockwatcher.health
         const passes = path === "/healthz" || (path === "/readyz" ? isReady : canServe)(health)
-        return sendJson(response, passes ? 200 : 503, healthBody(health, yield* actionsHealth))
+        const body = showsDetails ? healthBody(health, yield* actionsHealth) : { status: statusOf(health) }
+        return sendJson(response, passes ? 200 : 503, body)
       }
       default:
         if (path !== null && isConsolePath(path)) return yield* serveConsole(path, request, response)

@@ -51,19 +51,18 @@ export const isReady = ({ networks, storage }: Health): boolean => storage === n
  */
 export const canServe = ({ storage }: Health): boolean => storage === null
 
-/**
- * The most monitors' errors that the body lists for a network. It needs no token, so its size must not follow the
- * number of monitors.
- */
+/** The most monitors' errors that the body lists for a network, so that it stays small enough for a probe. */
 const SHOWN_MONITORS = 20
 
 const isFlawless = ({ orphans, monitorErrors }: Health["networks"][number]): boolean =>
   orphans === undefined && monitorErrors === undefined
 
-/** The body of every health check. */
+/** Orphaned matches and monitors' errors degrade the status, but leave the process ready: taking it out would not help. */
+export const statusOf = (health: Health) => (isReady(health) && health.networks.every(isFlawless) ? "ok" : "degraded")
+
+/** The body of every health check, for a caller who may see the networks and their errors. */
 export const healthBody = (health: Health, actions: ActionsHealth) => ({
-  // Orphaned matches and monitors' errors leave the process ready: taking it out of service would not help.
-  status: isReady(health) && health.networks.every(isFlawless) ? "ok" : "degraded",
+  status: statusOf(health),
   ...health,
   networks: health.networks.map(({ monitorErrors, ...network }) => ({
     ...network,

@@ -147,6 +147,26 @@ describeEachDatabase("the subject of a delivery on %s", (database) => {
     }).pipe(Effect.provide(Logger.layer([Logger.map(Logger.formatLogFmt, (line) => void seen.push(line))])))
   })
 
+  it.live("reaches no lower scope through the reason of a failure", () =>
+    Effect.gen(function* () {
+      const decline = Action.make({
+        name: "decline",
+        on: Refunded,
+        retry: { maxAttempts: 1_000_000, initialBackoffMs: 5, maxBackoffMs: 100 },
+        run: ({ event }) => Effect.fail(new Error(`cannot refund ${event.payload.invoice}`)),
+      })
+      const { actions, runtime } = yield* (yield* setUpExchange(database)).start({ actions: [decline] })
+      const url = yield* Effect.provideContext(serveScopes, runtime)
+      yield* actions.emit(Refunded, { invoice: "private-1", amount: 1n, pin: Redacted.make("1234") })
+      const query = `{ actionDelivery(id: "runtime:1") { reason } faults { code text remedy } }`
+      const shownTo = (scope: string) =>
+        Effect.promise(() => graphqlData(url, query, {}, bearer(`${scope}-token`)).then(JSON.stringify))
+      const forAdmin = yield* waitFor("there is a fault", shownTo("admin"), (text) => text.includes("action_failing"))
+      assert.include(forAdmin, "cannot refund private-1")
+      for (const scope of ["read", "operate"]) assert.notInclude(yield* shownTo(scope), "private")
+    }),
+  )
+
   it.live("is masked if it is a secret as a whole", () =>
     Effect.gen(function* () {
       const on = EventType.make({ name: "pin", version: 1, schema: Schema.Redacted(Schema.String) })

@@ -482,7 +482,7 @@ describe("blockwatcher actions", () => {
       assert.strictEqual(said[0], "runtime:1: waits for a run")
       assert.match(
         said[1]!,
-        /^runtime:4: delivery runtime:4: call bank\.pay was sent.* resolve it, or cancel it \(CONFLICT\)$/,
+        /^runtime:4: delivery runtime:4: the outcome of its call is unknown.* resolve it, or cancel it \(CONFLICT\)$/,
       )
       assert.match(said[2]!, /^nothing: there is no delivery nothing .*\(NOT_FOUND\)$/)
       assert.strictEqual(named.stderr, "blockwatcher: it failed for 2 of 3 deliveries\n")

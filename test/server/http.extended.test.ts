@@ -675,4 +675,15 @@ describe("a server with a token", () => {
     assert.strictEqual((await fetch(`${server.origin}/healthz`)).status, 200)
     assert.strictEqual((await fetch(`${server.origin}/metrics`)).status, 401)
   })
+
+  it.each(["/healthz", "/servingz", "/readyz"])("gives only the status of %s without it", async (path) => {
+    const get = async (headers: Record<string, string>) => {
+      const response = await fetch(server.origin + path, { headers })
+      return [response.status, await response.json()] as const
+    }
+    assert.deepStrictEqual(await get({}), [200, { status: "ok" }])
+    assert.deepStrictEqual(await get({ authorization: "Bearer wrong" }), [200, { status: "ok" }])
+    const [, body] = await get({ authorization: "Bearer s3cret" })
+    assert.containsAllKeys(body, ["status", "networks", "sinks", "actions"])
+  })
 })

@@ -218,7 +218,7 @@ export const makeCommands = (
     const found = yield* find(id)
     const { row } = found
     if (isResolvable(row)) {
-      return yield* refuse(id, `${row.reason}. It cannot be retried: resolve it, or cancel it`)
+      return yield* refuse(id, "the outcome of its call is unknown, so it cannot be retried: resolve it, or cancel it")
     }
     const refused = (state: string) => refuse(id, `it is ${state}; a running or succeeded delivery cannot be retried`)
     if (!isRetryable(row)) return yield* refused(row.state)

@@ -83,7 +83,8 @@ export const findStuck = Effect.fnUntraced(function* (
       found.push({
         name,
         cause: "action_failing",
-        text: `a delivery is still retried after ${counted(row.attempts, "failed attempt")}: ${row.reason}`,
+        // Its reason may quote its payload, which only admins may see.
+        text: `delivery ${shownId(store.name, row.pk)} is still retried after ${counted(row.attempts, "failed attempt")}`,
         remedy: CAUSES.action_failing.remedy({ resource: name }),
         since: row.createdAt,
       })

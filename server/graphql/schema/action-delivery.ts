@@ -152,11 +152,13 @@ export const ActionDeliveryType = builder.objectRef<ShownDelivery>("ActionDelive
         "`crashed` (its runs kept ending their process; fix the action, then retry it), `restored` (it may have run after the backup " +
         "that was restored; check with the providers, then retry or cancel it).",
     }),
-    reason: t.exposeString("reason", {
+    reason: t.string({
       nullable: true,
+      extensions: NOT_SHARED,
       description:
         "Explains `code`, or why the last run of a waiting delivery failed. For an unreadable payload it names " +
-        "rules and fields, never values.",
+        "rules and fields, never values. Null for a caller without the scope admin, because an error may quote the payload.",
+      resolve: ({ reason }, _, { caller }) => (hasScope(caller, "admin") ? reason : null),
     }),
     retryable: t.exposeBoolean("retryable", {
       description: "Whether `retryActionDelivery` would accept it now.",

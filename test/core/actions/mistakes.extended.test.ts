@@ -105,7 +105,8 @@ describe("a mistake in a program is reported:", () => {
       yield* program.untilCredits(1)
       isBroken = true
       feed.fork(1, "x", [], [])
-      expect((yield* program.untilFault("action_failing"))?.text).toContain("no ledger")
+      const [, id] = /delivery (\S+)/.exec((yield* program.untilFault("action_failing"))!.text)!
+      expect((yield* program.actions.get(id!)).reason).toContain("no ledger")
       isBroken = false
       yield* program.untilCredits(0)
       expect(yield* program.fault("action_failing")).toBeUndefined()

@@ -132,7 +132,7 @@ const list = Command.make(
   withHelp({
     summary: "Lists deliveries to actions, oldest first.",
     details:
-      "With an admin token, it also shows the payloads of unfinished deliveries. --json adds the provider calls and, for an admin, all payloads.",
+      "With an admin token, it also shows the reasons, and the payloads of unfinished deliveries. --json adds the provider calls and, for an admin, all payloads.",
     examples: ["actions list --state parked"],
   }),
 )

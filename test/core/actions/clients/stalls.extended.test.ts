@@ -14,11 +14,12 @@ const { connect, open } = ledgers()
 const RUNS = '"Our-Events".blockwatcher_runs'
 const PATIENT = { maxAttempts: 1_000_000, initialBackoffMs: 5, maxBackoffMs: 200 }
 
-/** Waits for the fault of a delivery that keeps failing, and fails if there are far too many runs without it. */
+/** Waits for the fault of a delivery that keeps failing, and returns its reason. Fails after far too many runs. */
 const untilFailing = Effect.fnUntraced(function* ({ actions }: Started, runs: () => number) {
   const [fault] = yield* waitFor("there is a fault", actions.stuck, (all) => all.length > 0 || runs() > 100)
   assert.strictEqual(fault?.cause, "action_failing")
-  return fault!
+  const [, id] = /delivery (\S+)/.exec(fault!.text)!
+  return (yield* actions.get(id!)).reason!
 })
 
 /** A ledger whose client has a role from which a policy hides the rows of a table, at first all of them. */
@@ -39,7 +40,7 @@ it.live("runs that a policy keeps fencing off raise a fault, and credit once whe
     let runs = 0
     const started = yield* start(databases, [crediting(ledger, async () => runs++, { retry: PATIENT })])
     yield* started.actions.emit(Noted, { text: "a" })
-    assert.match((yield* untilFailing(started, () => runs)).text, /without progress.*row-level security/)
+    assert.match(yield* untilFailing(started, () => runs), /without progress.*row-level security/)
     yield* showOnly("true")
     yield* started.until("succeeded", "credit")
     assert.deepStrictEqual(yield* balances, [1, 0])
