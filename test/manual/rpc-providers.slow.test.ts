@@ -28,7 +28,7 @@ it.live("init names the limits of a free plan, and watch estimates the calls", (
 
     assertShows(yield* run(command("blockwatcher init")), shown("The node serves"))
 
-    const network = `${printed(PAGE, "yaml", "id: eth")}  abi_services: false\n`
+    const network = printed(PAGE, "yaml", "id: eth")
     yield* writeFiles(cwd, { "seeds/networks/eth.yaml": network })
     const second = yield* provider("infura", chain.url)
     appendFileSync(join(cwd, ".env"), `ETH_RPC_URL_2=${second.url}\nETH_RPC_URL_3=${chain.url}\n`)

@@ -4,6 +4,7 @@ import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { parse } from "yaml"
 import { shellWord } from "../../core/base/text.ts"
+import { anvil } from "../support/anvil.ts"
 import { fromBundle } from "../support/bundle/bundled.ts"
 import { startChat } from "../support/destinations/chat.ts"
 import { startPagerDuty } from "../support/destinations/pagerduty.ts"
@@ -247,6 +248,21 @@ describe("add", () => {
 })
 
 describe("at a terminal", () => {
+  it.live.each([
+    ["n", false],
+    ["y", {}],
+  ] as const)("init asks whether a public chain's addresses may go to Sourcify: %s", ([answer, expected]) =>
+    Effect.gen(function* () {
+      const [{ url }, cwd] = [yield* anvil(["--chain-id", "1"]), yield* temporaryFolder]
+      const flags = ["--rpc-url", url, "--network", "eth", "--for", "alerts", "--destination", "log"]
+      const dialogue = [[/Sourcify/, answer] as const, [/ping URL/, "\r"] as const]
+      const init = yield* converse(cwd, ["init", ...flags], dialogue)
+      assert.strictEqual(init.code, 0, init.text)
+      const { config } = parse(readFileSync(join(cwd, "my-seeds/networks/eth.yaml"), "utf8"))
+      assert.deepStrictEqual(config.abi_services, expected)
+    }),
+  )
+
   it.live("init and add ask, hide secrets, and ask again after a wrong answer", () =>
     Effect.gen(function* () {
       const { url, protocol } = yield* startProtocolChain

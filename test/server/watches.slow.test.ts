@@ -17,7 +17,11 @@ it.live("a server follows watches/, and offers watches through GraphQL, export, 
     const [seeds, exported, node] = [yield* temporaryFolder, yield* temporaryFolder, yield* startReceiver()]
     node.always(respond(503))
     yield* writeFiles(seeds, {
-      "networks/main.json": { id: "main", module: "evm-rpc", config: { chain_id: 1, urls: [node.origin] } },
+      "networks/main.json": {
+        id: "main",
+        module: "evm-rpc",
+        config: { chain_id: 1, urls: [node.origin], abi_services: false },
+      },
       "watches/protocol.yaml": `id: protocol\naddresses:\n  - { network: main, address: ${VAULT}, name: Vault, abi: { file: abis/Vault.json } }\npresets: { safe-executed: false }\n`,
       "abis/Vault.json": { abi: ["event FeeSet(uint256 fee)"] },
       "watches/other-tool.json": { addresses: [SAFE] },

@@ -13,6 +13,7 @@ import type { Stored } from "../../storage/stored.ts"
 import { pluginOfNetwork } from "../catalog/network-plugin.ts"
 import { decodeDefinition } from "../input/decode-definition.ts"
 import { withMisplacedConfirmations } from "../warnings/confirmations.ts"
+import { consentProblem, hasWatch, missingConsentOf } from "../watches/consent.ts"
 import { checkConfig } from "./config.ts"
 import { type CheckContext, type Checked, fieldOf } from "./context.ts"
 import { nameProblems } from "./wording.ts"
@@ -57,8 +58,8 @@ export const checkNetwork = Effect.fnUntraced(function* (context: CheckContext, 
     problems.push({ path: "id", message: `network "${id}" is being deleted; try again when it is gone` })
   }
 
-  const storedConfig = catalog.networks.get(id)?.definition.config
-  const config = yield* checkPlugin(context, "source", fields, storedConfig)
+  const stored = catalog.networks.get(id)?.definition
+  const config = yield* checkPlugin(context, "source", fields, stored?.config)
   if (Result.isFailure(config)) problems.push(...config.failure)
 
   const plugin = pluginOfNetwork(plugins, { module: "", ...fields })
@@ -66,6 +67,9 @@ export const checkNetwork = Effect.fnUntraced(function* (context: CheckContext, 
   if (definition === null || Result.isFailure(config) || problems.length > 0) return Result.fail(problems)
 
   const complete = { ...definition, config: config.success }
+  // With a watch, a missing key would count as consent.
+  const undecided = stored && missingConsentOf(plugins, stored) === undefined && consentProblem(plugins, complete)
+  if (undecided && hasWatch(catalog, id)) return Result.fail([undecided])
   return Result.succeed<Stored<NetworkDefinition>>({ definition: complete, revision: revisionOf(complete) })
 })
 

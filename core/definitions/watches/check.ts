@@ -13,6 +13,7 @@ import { chainDoubt } from "../warnings/named-chain.ts"
 import { addressMessage, type WatchableSource } from "./address.ts"
 import { abiLimitProblem, makeAbiCheck } from "./check-abis.ts"
 import { choiceProblems } from "./check-choices.ts"
+import { consentProblem, hasWatch } from "./consent.ts"
 
 /** The definitions as they will be once the change is stored. */
 interface PlannedDefinitions {
@@ -42,6 +43,8 @@ const sourceOf = Effect.fnUntraced(function* (
   const { module } = network
   const plugin = pluginOfNetwork(plugins, network)
   if (plugin === undefined) return `network "${id}" is read by the plugin ${module}, which is not loaded`
+  const undecided = consentProblem(plugins, network)
+  if (undecided !== undefined && !hasWatch(catalog, id)) return `network "${id}" ${undecided.message}`
   const presets = yield* plugin.presets ?? Effect.succeed([])
   if (presets.length > 0) return { module, format: plugin.address, presets, abiProblems: plugin.abiProblems }
   return `network "${id}" is read by ${module}, which cannot inspect addresses; write monitors for it instead`

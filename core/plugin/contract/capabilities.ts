@@ -390,6 +390,13 @@ export interface Guidance<Config, Selector> {
    * hook, the key is refused. Must be pure.
    */
   readonly abiProblems?: (abi: unknown) => ReadonlyArray<Problem>
+  /**
+   * The key that a config still lacks to allow (`{}`) or forbid (`false`) that inspections reveal addresses to a third
+   * party. `action` completes "whether to". Until the key is set, the network gets no watch. Must be pure.
+   *
+   * @internal
+   */
+  readonly missingConsent?: (config: Config) => { readonly key: string; readonly action: string } | undefined
   /** @internal The keys of its config on whose presence presets depend. A watch inspects again when one is added or removed. */
   readonly presetKeys?: ReadonlyArray<string>
   /** Words its events for people. Without it, a message lists the fields of the event. */

@@ -229,6 +229,7 @@ export const guardDefinition = oncePerObject((plugin: SourcePlugin): SourcePlugi
           () => undefined,
         ),
     }),
+    ...(plugin.missingConsent && { missingConsent: (config) => plugin.missingConsent!(config) }),
     ...(plugin.networkWait && { networkWait: (config) => plugin.networkWait!(config) }),
     ...(plugin.deferredIn && { deferredIn: (record) => plugin.deferredIn!(record) }),
     ...(plugin.recognise && {

@@ -2,6 +2,7 @@ import { Context, Effect, Latch, Metric, RcMap, type Scope } from "effect"
 import { backgroundJob } from "../../plugin/background-job.ts"
 import type { Catalog } from "../../definitions/catalog/catalog.ts"
 import { CHECK_SECRETS_EVERY, trackSecretFiles } from "../../definitions/sinks/secret-files.ts"
+import { withEarlierConsent } from "../../definitions/watches/consent.ts"
 import type { NetworkDefinition } from "../../model/resource.ts"
 import { Egress } from "../../plugin/egress.ts"
 import { SourceRefused, SourceUnavailable } from "../../plugin/contract/error.ts"
@@ -57,7 +58,7 @@ export const makeSecondarySources = Effect.fnUntraced(function* (
   let askOwner = noOwner
 
   const make = (network: NetworkDefinition, spare: SpareRequests | null, resolver = secrets) =>
-    buildSource(network).pipe(
+    buildSource(withEarlierConsent(plugins, catalog, network)).pipe(
       Effect.mapError((cause) => new SourceRefused({ reason: cause.reason, cause })),
       Effect.provideService(SpareRequests, spare),
       Effect.provideService(UsePeer, usePeer),

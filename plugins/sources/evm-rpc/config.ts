@@ -81,7 +81,7 @@ export const Config = Schema.Struct({
   }),
   abi_services: Schema.optionalKey(AbiServices).annotateKey({
     description:
-      "Where to look up a contract's ABI when an address is inspected. The default is Sourcify, and false turns lookups off.",
+      "Where to look up a contract's ABI when an address is inspected. {} asks Sourcify, and false turns lookups off. A public chain needs one of them before it gets a watch.",
   }),
   safe_service: Schema.optionalKey(SafeService).annotateKey({
     description: "Turns on reading proposed Safe transactions, from Safe's own services unless you set a URL.",

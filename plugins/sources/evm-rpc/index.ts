@@ -115,6 +115,10 @@ export default SourcePlugin.make({
     return named === chain_id ? "yes" : LOCAL_CHAINS.has(chain_id) && !LOCAL_CHAINS.has(named) ? "maybe" : "no"
   },
   abiProblems,
+  missingConsent: ({ abi_services, chain_id }) =>
+    abi_services === undefined && !LOCAL_CHAINS.has(chain_id)
+      ? { key: "abi_services", action: "send the addresses of contracts to Sourcify to look up their ABIs" }
+      : undefined,
   presetKeys: ["safe_service"],
   wording: evmWording,
   testEvents: lazyTestEvents<Config, Selector>(() => import("./diagnostics/test-events/events.ts")),

@@ -1,10 +1,12 @@
 import { join } from "node:path"
 import { ConfigProvider, Console, Context, Effect, FileSystem, Layer, Option } from "effect"
 import { decodeDefinition } from "../../../core/definitions/input/decode-definition.ts"
-import { SinkDefinition } from "../../../core/model/resource.ts"
+import { consentProblem } from "../../../core/definitions/watches/consent.ts"
+import { NetworkDefinition, SinkDefinition } from "../../../core/model/resource.ts"
 import { fileOf } from "../../../core/definitions/seeds/origins.ts"
 import { readSeedFiles, type Seed } from "../../../core/definitions/seeds/read.ts"
 import { pluralOf } from "../../../core/model/resource.ts"
+import { Plugins } from "../../../core/plugin/registry.ts"
 import { NotFound, Resources, Seeds } from "../../../core/index.ts"
 import { readEnvironment } from "../../environment.ts"
 import { readDirectory } from "../../seeds/directory.ts"
@@ -128,6 +130,17 @@ export const resourcesWith = Effect.fnUntraced(function* (
     }
   }
   return resources
+})
+
+/** Fails if one of these networks does not say whether its inspections may reveal addresses to a third party. */
+export const requireConsent = Effect.fnUntraced(function* (seeds: ReadSeeds, networks: Iterable<string>) {
+  const plugins = yield* Plugins
+  for (const id of networks) {
+    const seed = yield* seeds.find("network", id)
+    const { definition } = decodeDefinition(NetworkDefinition, seed.input)
+    const problem = definition && consentProblem(plugins, definition)
+    if (problem) return yield* refusedSeed(seed, [problem])
+  }
 })
 
 /** The valid sinks among the seeds. */

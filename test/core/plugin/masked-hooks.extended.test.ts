@@ -109,6 +109,7 @@ const DEFINITION = {
   chainOf: THROWS,
   networkWait: THROWS,
   abiProblems: THROWS,
+  missingConsent: THROWS,
   deferredIn: THROWS,
   presets: FAILURES,
   recognise: FAILURES,

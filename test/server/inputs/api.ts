@@ -13,7 +13,11 @@ export const PAUSED = "event Paused(address account)"
 /** Nothing listens on this port, which only root could bind. */
 export const NOWHERE = "http://127.0.0.1:1"
 
-const network = (id: string) => ({ id, module: "evm-rpc", config: { chain_id: 1, urls: [`${NOWHERE}/key`] } })
+const network = (id: string) => ({
+  id,
+  module: "evm-rpc",
+  config: { chain_id: 1, urls: [`${NOWHERE}/key`], abi_services: false },
+})
 
 /** One resource of each kind with the id "x", and some that they refer to. */
 export const RESOURCES = {

@@ -45,7 +45,7 @@ describe("a variable without a value", () => {
     Effect.gen(function* () {
       const api = yield* start
       const monitor = `id: "x", network: "x", selector: { kind: "block" }`
-      const config = `chain_id: 1, url: "${NOWHERE}", confirmations: $v`
+      const config = `chain_id: 1, url: "${NOWHERE}", abi_services: false, confirmations: $v`
       for (const [kind, name, keys, type, path] of [
         ["monitor", "putMonitor", `${monitor}, predicate: $v`, "String", "predicate"],
         ["monitor", "putMonitor", `${monitor}, gate: { type: MAX_ONCE, window: "1m", by: $v }`, "String", "gate.by"],

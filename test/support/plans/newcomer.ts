@@ -63,7 +63,7 @@ export const setUp = Effect.fnUntraced(function* (url: string, calls: ReadonlyAr
   const print = (...parts: ReadonlyArray<unknown>) => void printed.push(parts.join(" "))
   yield* Effect.gen(function* () {
     yield* Command.runWith(init, { version: "" })(["--rpc-url", "env:RPC_URL", "--for", "alerts", "--yes"])
-    // The chain has a public id, so its ABIs would be looked up on the internet.
+    // The chain has a public id, so its network must say whether to look up ABIs.
     configureNetwork({ abi_services: false })
     const commands = Command.make("blockwatcher").pipe(Command.withSubcommands([watch, add]))
     for (const call of calls) yield* Command.runWith(commands, { version: "" })([...call, "--yes", "--seeds", SEEDS])

@@ -1,4 +1,5 @@
 /* An installation that follows the README, with a mock of Slack. Faults take real minutes, so many run side by side. */
+import { appendFileSync, globSync } from "node:fs"
 import { relative } from "node:path"
 import { assert } from "@effect/vitest"
 import { Cause, Effect, Exit, Record, type Scope, Semaphore } from "effect"
@@ -45,13 +46,14 @@ export const followReadme = Effect.gen(function* () {
   const folder = yield* temporaryFolder
   const first = yield* surroundings
   const destination = ["--destination", "slack", "--set", `url=${first.slack.config["url"]}`]
-  for (const args of [
-    ["init", "--for", "alerts", "--rpc-url", first.node.url, ...destination],
-    ["watch", WALLET, "--yes"],
-  ]) {
+  const succeed = Effect.fnUntraced(function* (...args: ReadonlyArray<string>) {
     const { code, text } = yield* run(folder, ...args)
     assert.strictEqual(code, 0, text)
-  }
+  })
+  yield* succeed("init", "--for", "alerts", "--rpc-url", first.node.url, ...destination)
+  // At a terminal, `init` asks for this.
+  appendFileSync(globSync(`${folder}/my-seeds/networks/*.yaml`)[0]!, "  abi_services: false\n")
+  yield* succeed("watch", WALLET, "--yes")
   const written = Record.mapKeys(contentOf(folder), (path) => relative(folder, path))
   const networkFile = Object.keys(written).find((path) => path.includes("/networks/"))!
 

@@ -151,10 +151,16 @@ const etherscan = (base: URL, key: string | undefined, chainId: number): Service
 })
 
 /** Lists the services that a network uses. Their secrets are read only now, because a network must not stop for want of a key that it does not need to run. */
-const servicesOf = Effect.fnUntraced(function* ({ abi_services = {}, chain_id }: Config, notes: Array<string>) {
+const servicesOf = Effect.fnUntraced(function* (config: Config, notes: Array<string>) {
+  const { abi_services = {}, chain_id } = config
+  const isLocal = LOCAL_CHAINS.has(chain_id)
   const services: Array<Service> = []
   if (abi_services === false) {
     notes.push("no ABI was looked up, because abi_services is false")
+    return services
+  }
+  if (config.abi_services === undefined && !isLocal) {
+    notes.push("no ABI was looked up, because abi_services is not set; set it to {} to ask Sourcify")
     return services
   }
   const resolve = Effect.fnUntraced(function* (name: keyof typeof abi_services, otherwise?: string) {
@@ -169,7 +175,6 @@ const servicesOf = Effect.fnUntraced(function* ({ abi_services = {}, chain_id }:
     notes.push(`abi_services.${name} cannot be used: ${field.problem.message}`)
     return undefined
   })
-  const isLocal = LOCAL_CHAINS.has(chain_id)
   const key = yield* resolve("etherscan_key")
   const sourcifyUrl = yield* resolve("sourcify_url", isLocal ? undefined : SOURCIFY)
   const etherscanUrl = yield* resolve("etherscan_url", isLocal || key === undefined ? undefined : ETHERSCAN)

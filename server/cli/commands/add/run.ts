@@ -1,9 +1,11 @@
 import { Console, Effect, Option, References } from "effect"
 import { inWords, shellWord } from "../../../../core/base/text.ts"
+import { builtInSources } from "../../../../core/plugin/loader/builtin.ts"
 import { droppedBy, matchesAlike } from "../../../../core/services/presets/offers/existing.ts"
 import { isDue } from "../../../../core/services/presets/offers/offers.ts"
 import { failed } from "../../client/command-failed.ts"
-import { chosenSeeds, idOf, type ReadSeeds, resourcesWith } from "../../runtime/offline.ts"
+import { chosenSeeds, idOf, type ReadSeeds, requireConsent, resourcesWith } from "../../runtime/offline.ts"
+import { offlinePlugins } from "../../runtime/offline-plugins.ts"
 import { configuredSeeds, PROGRAM, serveCommand } from "../../terminal/hints.ts"
 import { canAsk, readSettings } from "../../terminal/questions.ts"
 import { table } from "../../terminal/table.ts"
@@ -76,6 +78,7 @@ export const runAdd = Effect.fnUntraced(
     const watches = yield* watchesIn(seeds)
     const network = Option.getOrNull(options.network) ?? (yield* onlyNetwork(seeds))
     const resources = yield* resourcesWith(seeds, [network])
+    yield* Effect.provide(requireConsent(seeds, [network]), offlinePlugins([builtInSources]))
 
     const inspection = yield* Effect.catchTag(
       resources.inspectAddress(network, addresses[0]!),

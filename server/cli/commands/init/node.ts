@@ -1,4 +1,5 @@
 import { Effect, Layer, Option, Result } from "effect"
+import { missingConsentOf } from "../../../../core/definitions/watches/consent.ts"
 import {
   Egress,
   type NetworkPurpose,
@@ -16,6 +17,8 @@ import { askText, askUntilAccepted } from "../../terminal/questions.ts"
 export interface ChosenNode extends RecognisedNode {
   /** The source plugin that recognised it. */
   readonly module: string
+  /** What its config has yet to allow or forbid. */
+  readonly missingConsent: ReturnType<typeof missingConsentOf>
 }
 
 /** The source that is asked first, because it also takes the URL of a WebSocket. */
@@ -30,7 +33,10 @@ const recognise = Effect.fnUntraced(function* (url: string, purpose?: NetworkPur
   let first: PluginRefused | undefined
   for (const module of modules) {
     const node = yield* Effect.result(plugins.source(module)!.recognise!(url, purpose, true))
-    if (Result.isSuccess(node)) return { ...node.success, module } satisfies ChosenNode
+    if (Result.isSuccess(node)) {
+      const missingConsent = missingConsentOf(plugins, { module, config: node.success.config })
+      return { ...node.success, module, missingConsent } satisfies ChosenNode
+    }
     if (node.failure.isOtherKind !== true) return yield* failed(node.failure.reason)
     first ??= node.failure
   }

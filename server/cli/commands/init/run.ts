@@ -95,13 +95,30 @@ const wantsNetwork = Effect.fnUntraced(function* (options: Options, seeds: ReadS
   return mayAsk && (yield* ask(Prompt.Confirm({ message: "Add another network too?" })))
 })
 
+/** Asks whether inspections may reveal addresses, and puts the answer into the config. */
+const askConsent = Effect.fnUntraced(function* (node: ChosenNode) {
+  if (node.missingConsent === undefined) return node
+  const { key, action } = node.missingConsent
+  const isAllowed = yield* ask(Prompt.Confirm({ message: `May blockwatcher ${action}?` }))
+  return {
+    ...node,
+    config: { ...node.config, [key]: isAllowed ? {} : false },
+    comments: { ...node.comments, [key]: `Whether to ${action}: {} allows it, and false forbids it.` },
+    missingConsent: undefined,
+  } satisfies ChosenNode
+})
+
+const consentNote = ({ missingConsent }: ChosenNode) =>
+  missingConsent &&
+  `Before watch or add, decide whether to ${missingConsent.action}: under config in the network's file, set ${missingConsent.key} to {} or false.`
+
 const chooseNetwork = Effect.fnUntraced(function* (options: Options, seeds: ReadSeeds, mayAsk: boolean) {
   const purpose = Option.getOrUndefined(options.purpose) ?? (mayAsk ? yield* askPurpose : undefined)
   const node = yield* chooseNode(options.rpcUrl, purpose)
   yield* Console.log([`The node serves ${node.summary}`, ...(node.limits ?? [])].join("\n  "))
   const id = Option.getOrElse(options.network, () => node.id)
   yield* refuseTaken(seeds, "network", id, "choose another id with --network, or another directory")
-  return { id, node, purpose }
+  return { id, node: mayAsk ? yield* askConsent(node) : node, purpose }
 })
 
 const sinkFiles = (definition: { readonly id: string; readonly module: string }): ReadonlyArray<NewFile> => [
@@ -198,6 +215,7 @@ export const runInit = Effect.fnUntraced(
     const init = `npx blockwatcher init${isSameDirectory(directory, configured ?? directory) ? "" : ` ${shellWord(directory)}`}`
     const notes = [
       ...(files.length > 0 ? yield* refreshSchemas(directory) : []),
+      network !== null && consentNote(network.node),
       sink?.definition.id === "log" && "Messages go to the server's log.",
       sink !== null && isPager(sink.definition.module) && pagerNote(seeds, sink.definition.id, init),
       sink !== null && takesFaults(sink.definition.module)

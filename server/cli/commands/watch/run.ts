@@ -8,7 +8,7 @@ import { namedBeside } from "../../../../core/services/watches/vouched.ts"
 import { failed } from "../../client/command-failed.ts"
 import { saidOnce } from "../../client/said-once.ts"
 import { offlinePlugins } from "../../runtime/offline-plugins.ts"
-import { chosenSeeds, resourcesWith } from "../../runtime/offline.ts"
+import { chosenSeeds, requireConsent, resourcesWith } from "../../runtime/offline.ts"
 import { configuredSeeds, serveCommand } from "../../terminal/hints.ts"
 import { ask, canAsk } from "../../terminal/questions.ts"
 import { oneLine } from "../../terminal/table.ts"
@@ -83,7 +83,9 @@ export const runWatch = Effect.fnUntraced(
         return { watch: usual, ...found, entry: { ...entry, ...found?.entry, ...(abi && { abi: abi.content }) } }
       })
 
-    const resources = yield* resourcesWith(seeds, new Set(targets.map(({ entry }) => entry.network)))
+    const used = new Set(targets.map(({ entry }) => entry.network))
+    const resources = yield* resourcesWith(seeds, used)
+    yield* requireConsent(seeds, used)
     yield* resources.putWatch({ id: DEFAULT_ID, addresses: targets.map(({ entry }) => entry) }, { validateOnly: true })
     const tested = yield* wordsInTests(seeds)
     const surveyed = yield* survey(

@@ -6,7 +6,7 @@ import log from "../../../../plugins/sinks/log/index.ts"
 import { databaseFile, resourcesOf, startRuntime } from "../../../support/runtime.ts"
 
 const [A, B, C, D] = ["1", "2", "3", "4"].map((digit) => `0x${digit.repeat(40)}`) as [string, string, string, string]
-const config = (key: string) => ({ chain_id: 1, url: `http://127.0.0.1:1/${key}` })
+const config = (key: string) => ({ chain_id: 1, url: `http://127.0.0.1:1/${key}`, abi_services: false })
 const NETWORK = { id: "n", module: "evm-rpc", config: config("revoked") }
 const MONITOR = { id: "m", network: "n", title: "Old", selector: { kind: "block" }, predicate: "block.number > 1" }
 const ROUTE = { id: "r", match: {}, sinks: ["log"] }
