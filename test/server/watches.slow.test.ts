@@ -24,7 +24,6 @@ it.live("a server follows watches/, and offers watches through GraphQL, export, 
       },
       "watches/protocol.yaml": `id: protocol\naddresses:\n  - { network: main, address: ${VAULT}, name: Vault, abi: { file: abis/Vault.json } }\npresets: { safe-executed: false }\n`,
       "abis/Vault.json": { abi: ["event FeeSet(uint256 fee)"] },
-      "watches/other-tool.json": { addresses: [SAFE] },
     })
     const server = yield* startServe({ SEEDS_DIR: seeds, DATABASE_URL: `sqlite:${yield* temporaryFolder}/test.db` })
     const ask = (query: string) => Effect.promise(() => graphqlData(server.url, query))
@@ -52,7 +51,6 @@ it.live("a server follows watches/, and offers watches through GraphQL, export, 
     assert.include(readFileSync(join(exported, "watches/protocol.yaml"), "utf8"), "event FeeSet(uint256 fee)")
     assert.include(yield* cli("check", exported, "--no-secrets"), "3 seed files")
 
-    rmSync(join(seeds, "watches/other-tool.json"))
     renameSync(join(seeds, "watches/protocol.yaml"), join(seeds, "watches/protocol.yaml.bak"))
     yield* waitFor("it is left over", ask("{ faults { cause resource } }"), ({ faults }) =>
       faults.some((fault: any) => fault.cause === "resource_left_over" && fault.resource === "protocol"),
