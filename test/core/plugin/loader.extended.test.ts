@@ -6,6 +6,7 @@ import { fileURLToPath } from "node:url"
 import { promisify } from "node:util"
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Schema } from "effect"
+import type { SinkPlugin } from "../../../core/plugin/contract/sink.ts"
 import { loadDirectory, type LoadedEntry } from "../../../core/plugin/loader.ts"
 
 const write = (root: string, files: Readonly<Record<string, string>>): void => {
@@ -170,7 +171,7 @@ import { Egress } from "blockwatcher/plugin"
       const [entry] = yield* load(root)
       assert.isDefined(entry)
       assert.strictEqual(outcome(entry), "one")
-      const identity = entry.plugin!.config.ast.annotations!["identity"] as Record<string, any>
+      const identity = (entry.plugin as SinkPlugin).config.ast.annotations!["identity"] as Record<string, any>
       assert.strictEqual(identity["E"].Schema, Schema)
       assert.strictEqual(identity["E"].Effect.gen, Effect.gen)
       assert.strictEqual(identity["S"].Struct, Schema.Struct)

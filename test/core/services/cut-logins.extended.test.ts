@@ -31,10 +31,18 @@ it.live("a URL with a port may have an @ in its path or query", () =>
   }),
 )
 
-it.live("such a URL is still accepted from a program's resources, and stays when its sink is edited", () =>
+it.live("such a URL is refused in a program's resources too, but a stored one stays when its sink is edited", () =>
   Effect.gen(function* () {
     const url = "https://example.org:8443/hook#a@b"
-    const resources = yield* start(hook(url))
-    yield* resources.putSink(hook(url, { timeout_ms: 5000 }))
+    const { message } = yield* Effect.flip(start(hook(url)))
+    assert.match(message, /config\.url.*percent-encode/)
+
+    // Only sensitive options are checked, so a plugin that has none can store the URL.
+    const path = yield* databaseFile
+    const resources = { sinks: [hook(url)] }
+    const earlier = yield* startProcess(path, { plugins: [{ ...webhook, sensitive: [] }], resources })
+    yield* earlier.close
+    const current = yield* startProcess(path, { plugins: [webhook], resources })
+    yield* current.resources.putSink(hook(url, { timeout_ms: 5000 }))
   }),
 )

@@ -15,7 +15,7 @@ it.live("a program's server refuses to listen beyond loopback without a token", 
     assert.strictEqual(refusal.code, "TOKEN_REQUIRED")
     assert.include(refusal.message, "token")
 
-    for (const access of [{ token: Redacted.make("s3cret") }, { authenticate: () => null }]) {
+    for (const access of [{ token: Redacted.make("s3cret") }, { authenticate: () => Effect.succeed(null) }]) {
       const { code } = yield* Effect.flip(serve({ ...place, ...access }))
       assert.strictEqual(code, "EADDRINUSE")
     }
