@@ -124,7 +124,7 @@ const provide = (name: string, program: Program): boolean => {
 /** Lists the programs, and then installs the missing ones. Returns the exit code. */
 export const installPrograms = (programs: Readonly<Record<string, Program>>): number => {
   const all = Object.entries(programs)
-  console.log("The integration tests and the slow tests need these programs:")
+  console.log("The extended and slow suites need these programs:")
   for (const [name, program] of all) console.log(`  ${name}: ${planFor(name, program)}`)
   const missing = all.filter(([name, program]) => !provide(name, program))
   for (const [name, program] of missing) console.log(howToInstall(name, program))
