@@ -26,8 +26,11 @@ export interface PipelineRun {
   readonly refresh: Effect.Effect<void, NetworkFault>
   /** The reorganisation that ended the source's current run, if any. */
   readonly reorganisation: () => NewInvalidation | null
-  /** Handles an end of the source's run other than a reorganisation: restarts the source, or reports why not. */
-  readonly onSourceEnded: Effect.Effect<void>
+  /**
+   * Handles an end of the source's run other than a reorganisation: restarts the source, or reports why not. It fails if
+   * the run found that another process owns the network, because no restart can succeed then.
+   */
+  readonly onSourceEnded: Effect.Effect<void, NetworkFault>
   /** Stops the source, then calls `Pipeline.drain`. */
   readonly drain: (deadlineMs: number, leaveAfter: Cursor | null) => Effect.Effect<boolean, NetworkFault>
 }
@@ -188,6 +191,7 @@ const startRun = Effect.fnUntraced(function* (pipeline: Pipeline) {
       return yield* Effect.logInfo("the source has no more events")
     }
     const error = Cause.findErrorOption(exit.cause)
+    if (error._tag === "Some" && error.value._tag === "NotOwner") return yield* error.value
     if (error._tag === "Some" && (error.value._tag === "PluginRefused" || error.value._tag === "SourceRefused")) {
       return yield* fail(error.value.reason)
     }

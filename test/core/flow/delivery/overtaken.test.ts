@@ -31,6 +31,27 @@ describe("an owner that is overtaken while it writes the outcomes of a digest", 
   }
 })
 
+describe("a source whose write finds that another process has taken over", () => {
+  it.live("runs again only after a new claim of the network", () =>
+    Effect.gen(function* () {
+      const feed = new ScriptedFeed()
+      feed.append([transfer(1)])
+      const owners: Array<unknown> = []
+      const { runtime } = yield* startOver(
+        ({ noteCaughtUp }) => ({
+          noteCaughtUp: (owner) => {
+            owners.push(owner)
+            return owners.length === 1 ? Effect.fail(new NotOwner({ network: owner.network })) : noteCaughtUp(owner)
+          },
+        }),
+        { plugins: [scriptedSource(feed)], resources: definitions([receiver("a").sink]) },
+      )
+      yield* waitForCheckpoint(runtime, "test", 1)
+      assert.notDeepEqual(owners[1], owners[0])
+    }),
+  )
+})
+
 describe("the outcomes of a digest", () => {
   it.live("are written together, so that no restart finds a part of it", () =>
     Effect.gen(function* () {
