@@ -77,10 +77,10 @@ const situationOf = ({ id, state, code, calls }: Delivery): string =>
   JSON.stringify([id, state, code, calls.map((call) => [call.key, call.state, call.sentAt])])
 
 const Reason = ({ delivery: { state, code, reason } }: OfDelivery) =>
-  reason !== null &&
+  (reason !== null || code !== null) &&
   state !== "SUCCEEDED" && (
     <Notice tone={TONES[state]} title={state === "CANCELLED" ? "It was cancelled" : REMEDIES[code ?? ""]}>
-      {sentence(reason)}
+      {reason === null ? "Only admins see the reason." : sentence(reason)}
     </Notice>
   )
 
