@@ -112,12 +112,11 @@ describe("the page Actions", () => {
     }
   })
 
-  it("takes the parked deliveries from under the dead letters, and keeps their link", async () => {
+  it("lists the parked deliveries, which the page of dead letters only mentions", async () => {
     const page = await app.open("/dead-letters")
     await page.getByText("Actions have parked or failed deliveries").waitFor()
     assert.strictEqual(await page.getByRole("table").count(), 0)
-    await page.goto(`${app.consoleUrl}#/dead-letters?deliveries=parked`)
-    await page.waitForURL(/#\/actions\?state=parked$/)
+    await page.goto(`${app.consoleUrl}#/actions?state=parked`)
     await rowsOf(page).getByText("INV-1042").waitFor()
     assert.strictEqual(await rowsOf(page).count(), 2)
   })

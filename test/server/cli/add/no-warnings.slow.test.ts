@@ -9,10 +9,11 @@ import { temporaryFolder, writeFiles } from "../../../support/process.ts"
 import { run } from "../../../support/setup.ts"
 import { StandardContracts } from "../../../support/standard-contracts.ts"
 
-/** Keeps the commands from asking a public service for ABIs. */
-const turnOffAbiServices = (file: string) => {
+/** Keeps the commands from asking a public service for ABIs, and removes the option that refuses payment monitors. */
+const editNetwork = (file: string) => {
   const network = parseDocument(readFileSync(file, "utf8"))
   network.setIn(["config", "abi_services"], false)
+  network.deleteIn(["config", "head_first"])
   writeFileSync(file, network.toString())
 }
 
@@ -28,7 +29,7 @@ it.live.each(["alerts", "deposits"])("a project for %s passes check --strict wit
       return text
     })
     yield* succeed(`init --rpc-url ${node.url} --for ${purpose} --network eth --yes`)
-    turnOffAbiServices(join(cwd, "my-seeds/networks/eth.yaml"))
+    editNetwork(join(cwd, "my-seeds/networks/eth.yaml"))
     yield* writeFiles(cwd, { "my-seeds/lists/customers.json": { id: "customers", values: [] } })
     yield* succeed(`add ${token} --preset deposits --set payments=true --set list=customers --yes`)
     yield* succeed(`watch ${token}`)
