@@ -66,7 +66,7 @@ const replayToSink = Effect.fnUntraced(function* (
 
   const hasLetters = Effect.map(storage.autoReplays(network, sink, { after: 0, limit: 1 }), ({ length }) => length > 0)
 
-  const describe = Effect.fnUntraced(function* (key: AutoReplayKey): Effect.fn.Return<Waiting, NetworkFault> {
+  const withRecipient = Effect.fnUntraced(function* (key: AutoReplayKey): Effect.fn.Return<Waiting, NetworkFault> {
     const payload = (yield* storage.deadLetter(network, key.seq))?.payload
     const recipient = payload ? factsOf(JSON.parse(payload)).transfer?.address : undefined
     return { ...key, recipient, failedIn: 0 }
@@ -78,7 +78,7 @@ const replayToSink = Effect.fnUntraced(function* (
       (page) => [page, page.length < PAGE ? Option.none() : Option.some(page.at(-1)!.died)] as const,
     ),
   ).pipe(
-    Stream.mapEffect((key) => (known.has(key.seq) ? Effect.succeed(known.get(key.seq)!) : describe(key))),
+    Stream.mapEffect((key) => (known.has(key.seq) ? Effect.succeed(known.get(key.seq)!) : withRecipient(key))),
     Stream.runCollect,
   )
 
