@@ -52,16 +52,6 @@ interface Access {
   readonly missing: string | null
 }
 
-/** The level of a client that names none. It is never lower than that of the client's own transaction `tx`. */
-const defaultIsolation = async (client: DatabaseClient, tx: unknown): Promise<Isolation> => {
-  const rows = await client.query(
-    tx,
-    "select 1 as found where current_setting('transaction_isolation') = 'serializable'",
-    [],
-  )
-  return rows?.length === 1 ? "serializable" : "repeatable read"
-}
-
 /** Tries the transactions of a client, and refuses the client unless it may write the store's tables. */
 export const checkClient = (
   store: Store,
@@ -72,19 +62,19 @@ export const checkClient = (
     new EventStoreUnusable({ store: store.name, reason: `the client of action "${action}" ${problem}`, ...rest })
   const failed = (cause: unknown) => clientFailed(store.name, "check a client", cause)
   const attempt = <A>(work: () => PromiseLike<A>) => Effect.tryPromise({ try: work, catch: failed })
-  const begin = Effect.fnUntraced(function* (isolation: Isolation | null) {
-    const transaction = new ClientTransaction(client, { timeoutMs: CONNECTION_WAIT_MS, isolation, tenant: null })
+  const { isolation } = client
+  const begin = Effect.gen(function* () {
+    const transaction = new ClientTransaction(client, { timeoutMs: CONNECTION_WAIT_MS, tenant: null })
     yield* Effect.addFinalizer(() => Effect.promise(() => transaction.abandon()))
     yield* attempt(() => transaction.opened)
     return transaction
   })
   const tryOut = <A>(work: (tx: unknown) => PromiseLike<A>) =>
-    Effect.scoped(Effect.flatMap(begin(null), ({ tx }) => attempt(() => work(tx))))
+    Effect.scoped(Effect.flatMap(begin, ({ tx }) => attempt(() => work(tx))))
 
   return Effect.gen(function* () {
     if (store.database === "sqlite") return yield* unusable(ON_SQLITE)
-    const isolation = client.isolation ?? (yield* tryOut((tx) => defaultIsolation(client, tx)))
-    const transaction = yield* begin(isolation)
+    const transaction = yield* begin
     const { tx } = transaction
     const reach = yield* findReach(store, client, tx)
     if ("problem" in reach) return yield* unusable(reach)
@@ -116,12 +106,6 @@ export const checkClient = (
           (error) => databaseErrorIn(error) === undefined && failed(error).failure === "refused",
         ),
       ))
-    if (client.isolation === undefined) {
-      yield* Effect.logWarning(
-        `the client of action "${action}" names no isolation, so its runs get ${isolation}; give it the option isolation: ` +
-          '"read committed" if the action updates atomically or locks before it reads, and otherwise "serializable"',
-      )
-    }
     const leavingModel = client.findLeavingModel && (yield* tryOut(client.findLeavingModel))
     if (leavingModel !== undefined) {
       return yield* unusable({

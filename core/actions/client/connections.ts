@@ -48,6 +48,7 @@ const makeBegin = Effect.fnUntraced(function* (
   }
   const inStartContext = keepStartContext()
   const detached: DatabaseClient = {
+    isolation: client.isolation,
     transaction: (work) => inStartContext(() => client.transaction(work)),
     query: (tx, sql, values) => client.query(tx, sql, values),
   }
@@ -64,11 +65,7 @@ const makeBegin = Effect.fnUntraced(function* (
       const open = Effect.gen(function* () {
         yield* Effect.addFinalizer(() => Effect.sync(giveBack))
         for (const limit of limits) yield* Scope.provide(limit.takeScoped(1), permits)
-        const begun = (transaction = new ClientTransaction(detached, {
-          timeoutMs,
-          isolation: checked.isolation,
-          tenant,
-        }))
+        const begun = (transaction = new ClientTransaction(detached, { timeoutMs, tenant }))
         yield* Effect.tryPromise({ try: () => begun.opened, catch: failed })
         isTroubled = false
         setTrouble(null)

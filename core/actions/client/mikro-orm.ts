@@ -118,7 +118,7 @@ const lendManager = (tx: EntityManager): void => {
 /** Runs `work` in a new transaction of the program's ORM. */
 export const inManagersTransaction = async (
   em: EntityManager,
-  isolation: Isolation | undefined,
+  isolation: Isolation,
   work: (tx: EntityManager) => Promise<void>,
 ): Promise<void> => {
   const connection = em.getConnection() as unknown as { getNativeClient(): Promise<PoolEvents> }
@@ -126,7 +126,7 @@ export const inManagersTransaction = async (
   await connection.getNativeClient().then(releaseBrokenClients, () => {})
   checkLevels(em)
   // The level must be set before a subscriber of the program makes the first query.
-  const options = isolation === undefined ? {} : { isolationLevel: isolation as IsolationLevel }
+  const options = { isolationLevel: isolation as IsolationLevel }
   await em.fork({ disableContextResolution: true }).transactional((tx) => {
     lendManager(tx)
     return work(tx)

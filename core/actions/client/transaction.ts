@@ -1,5 +1,5 @@
 import { AsyncLocalStorage } from "node:async_hooks"
-import { COMMITTED, type DatabaseClient, type Isolation } from "../define/database-client.ts"
+import { COMMITTED, type DatabaseClient } from "../define/database-client.ts"
 import type { Session } from "../store/session.ts"
 
 /** A setting that is `on` only within the transaction of a run. */
@@ -17,8 +17,6 @@ const GRACE_MS = 2_000
 /** How a transaction begins. */
 export interface TransactionSettings {
   readonly timeoutMs: number
-  /** Null leaves the level to the client. */
-  readonly isolation: Isolation | null
   /** The tenant, for the program's policies of row-level security. Null stands for all tenants. */
   readonly tenant: string | null
 }
@@ -58,8 +56,7 @@ export class ClientTransaction {
   constructor(client: DatabaseClient, settings: TransactionSettings) {
     this.#client = client
     let failure: unknown
-    const firstStatements = [settingsFor(settings)]
-    if (settings.isolation !== null) firstStatements.unshift(`set transaction isolation level ${settings.isolation}`)
+    const firstStatements = [`set transaction isolation level ${client.isolation}`, settingsFor(settings)]
     const work = (tx: unknown) => this.#hold(tx, firstStatements).catch((error) => Promise.reject((failure = error)))
     work.takeFirstStatements = () => firstStatements.splice(0)
     // A client may swallow the error of `work`, or report instead that its rollback failed.

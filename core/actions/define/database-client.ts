@@ -55,10 +55,10 @@ export type Isolation = (typeof ISOLATION_LEVELS)[number]
 export interface ClientOptions {
   /**
    * The isolation level of each run's transaction. Choose `read committed` if the action updates atomically or takes a lock
-   * before it reads, and `serializable` if it reads without a lock and then writes. Without a level, the start warns, and
-   * runs get `repeatable read`, or `serializable` if the client's own transactions have that.
+   * before it reads, and `serializable` if it reads without a lock and then writes. There is no default, because each level
+   * lets some code overdraw an account.
    */
-  readonly isolation?: Isolation | undefined
+  readonly isolation: Isolation
   /**
    * How many connections the client's pool has. Actions take at most half of them, so that the program's requests go on.
    * The default is the `max` of a pool that `fromPg`, `fromDrizzle` or `fromMikroOrm` gets, and otherwise 10.

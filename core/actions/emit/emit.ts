@@ -99,7 +99,7 @@ const emitThroughClient = Effect.fnUntraced(function* (
   const refused = (reason: string) => new EmitRefused({ type: event.type, reason })
   const tx = client?.isContextual ? yield* Effect.context<never>() : given
   if (typeof client?.query !== "function" || tx == null || em !== undefined)
-    return yield* refused("pass client and tx together and without em, as in { client: fromPg(pool), tx }")
+    return yield* refused("pass client and tx together and without em, as in { client: fromPg(pool, options), tx }")
   const reach = yield* findReach(written, client, tx)
   if ("problem" in reach) return yield* refused(`its client ${reach.problem}. ${reach.advice}`)
   return yield* Effect.tryPromise({

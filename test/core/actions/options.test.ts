@@ -155,3 +155,18 @@ describe("an unknown option", () => {
     assert.isEmpty(await app.faults())
   })
 })
+
+it("an action refuses a client that names no isolation level", () => {
+  const db = unchecked({ withoutPlugins: () => {} })
+  const clients = [
+    // @ts-expect-error The options are required.
+    fromKysely(db),
+    // @ts-expect-error The level is required.
+    fromKysely(db, { poolSize: 4 }),
+    unchecked({ transaction: () => {}, query: () => {} }),
+  ]
+  for (const client of clients) {
+    const define = () => Action.make({ name: "withdraw", on: Asked, client, run: () => {} })
+    assert.throws(define, /client.isolation.*is required.*"read committed".*"serializable"/s)
+  }
+})

@@ -199,7 +199,7 @@ for (const through of ["em", "client"]) {
           wait(() => em.begin()),
           () => wait(() => em.commit()),
         )
-        const client = fromKysely(orm.em.fork().getKysely())
+        const client = fromKysely(orm.em.fork().getKysely(), { isolation: "repeatable read" })
         const options = through === "em" ? { em } : { client, tx: em.getTransactionContext() }
         pauses.length = 0
         yield* Effect.provideService(actions.emit(Noted, { text: "" }, options), Clock.Clock, clock)

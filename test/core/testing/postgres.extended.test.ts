@@ -73,7 +73,7 @@ const programOn = (pool: Pool, writer: "tx" | "pool" = "tx") => ({
   actions: [
     Action.whileStanding({
       on: deposits,
-      client: fromPg(pool),
+      client: fromPg(pool, { isolation: "read committed" }),
       apply: ({ tx, event }) => ({ tx, pool })[writer].query("insert into credits values ($1)", [event.matchId]),
       revert: ({ tx, event }) => tx.query("delete from credits where id = $1", [event.matchId]),
     }),

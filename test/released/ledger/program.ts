@@ -45,7 +45,7 @@ const Entry = defineEntity({
 })
 const INSERT = "insert into entry (ledger, item, change) values ($1, $2, $3)"
 const pool = new Pool({ connectionString: urls.client })
-const client = fromPg(pool)
+const client = fromPg(pool, { isolation: "repeatable read" })
 
 const event = "event Transfer(address indexed from, address indexed to, uint256 value)"
 const withPayments = { include: ["payment"], predicate: "has(payment)" } as const

@@ -84,7 +84,7 @@ it.live("Drizzle's pool gets back a connection that breaks when a transaction be
   Effect.gen(function* () {
     const pool = new Pool({ connectionString: postgres.server.url("postgres") }).on("error", () => {})
     pool.once("acquire", (connection) => connection.query("select pg_terminate_backend(pg_backend_pid())", () => {}))
-    const client = fromDrizzle(load("drizzle-orm/node-postgres").drizzle(pool))
+    const client = fromDrizzle(load("drizzle-orm/node-postgres").drizzle(pool), { isolation: "repeatable read" })
     yield* reasonOf(wait(() => client.transaction(async () => {})))
     assert.strictEqual(pool.totalCount, 0)
     yield* wait(() => pool.end())
@@ -162,7 +162,7 @@ it.live("a client that cannot keep the promise is refused before any run", () =>
       (opened) => wait(() => opened.end()),
     )
     const define = (rest: object) => () => crediting(ledger, undefined, rest)
-    assert.throws(() => fromPg(new Client() as never), /must be a Pool/)
+    assert.throws(() => fromPg(new Client() as never, { isolation: "repeatable read" }), /must be a Pool/)
     assert.throws(define({ client: pool }), /must come from fromPg/)
     for (const isolation of ["READ COMMITTED", "read uncommitted", "", null] as Array<never>)
       assert.throws(define({ client: fromPg(pool, { isolation }) }), /isolation.*must be "read committed", /)

@@ -16,13 +16,13 @@ export const ledgers = () => {
   beforeAll(() => generatePrisma((folder = mkdtempSync(join(tmpdir(), "blockwatcher-prisma-")))))
   afterAll(() => rmSync(folder, { recursive: true, force: true }))
 
-  const connect = (library: Library, url: string, poolSize = 10, isolation?: Isolation) =>
+  const connect = (library: Library, url: string, poolSize = 10, isolation: Isolation = "repeatable read") =>
     Effect.acquireRelease(
       wait((): Promise<Ledger> => LIBRARIES[library]({ url, poolSize, isolation, folder })),
       (ledger) => wait(ledger.close),
     )
 
-  const open = Effect.fnUntraced(function* (library: Library, poolSize = 10, isolation?: Isolation) {
+  const open = Effect.fnUntraced(function* (library: Library, poolSize = 10, isolation: Isolation = "repeatable read") {
     const url = yield* postgres.database
     const sql = (statement: string) => wait(() => postgres.server.execute(nameIn(url), statement))
     yield* sql(TABLES)

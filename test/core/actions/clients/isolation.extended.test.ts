@@ -1,5 +1,5 @@
 import { assert, it } from "@effect/vitest"
-import { Effect, Logger } from "effect"
+import { Effect } from "effect"
 import { Action } from "../../../../core/index.ts"
 import { nameIn } from "../../../support/postgres.ts"
 import { Noted, Transfers, writeMatch } from "../contract/fixtures.ts"
@@ -12,7 +12,6 @@ const { connect, open } = ledgers()
 it.live.each([
   { name: "with a lock at read committed", isolation: "read committed", lock: "for update", ofPool: "repeatable read" },
   { name: "at serializable", isolation: "serializable", lock: "", ofPool: "read committed" },
-  { name: "on a serializable pool", isolation: undefined, lock: "", ofPool: "serializable" },
 ] as const)(
   "an account of 100 that sums its entries pays one of eight withdrawals of 60 $name",
   ({ isolation, lock, ofPool }) =>
@@ -41,27 +40,23 @@ it.live.each([
     }),
 )
 
-it.live("each library's run has the level that its client names, and a client without one is warned of once", () =>
+it.live("each library's run has the level that its client names", () =>
   Effect.gen(function* () {
-    const { ledger: unnamed, url, sql } = yield* open("pg")
+    const { ledger, url, sql } = yield* open("pg", 10, "repeatable read")
     yield* sql(`create table levels (level text);
       create function note() returns trigger language plpgsql as
         $$ begin insert into levels select current_setting('transaction_isolation'); return new; end $$;
       create trigger note after update on accounts execute function note()`)
-    const all = ["first", "second"].map((name) => crediting(unnamed, undefined, { name }))
+    const all = ["first", "second"].map((name) => crediting(ledger, undefined, { name }))
     for (const name of ["Drizzle", "Kysely", "Prisma", "Effect", "MikroORM"] as const)
       all.push(crediting(yield* connect(name, url, 10, "serializable"), undefined, { name: name.toLowerCase() }))
-    const log: Array<string> = []
-    const logger = Logger.make(({ logLevel, message }) => logLevel === "Warn" && log.push(String(message)))
-    const { actions, until } = yield* Effect.provide(start(storeAt(url), all), Logger.layer([logger]))
+    const { actions, until } = yield* start(storeAt(url), all)
     yield* actions.emit(Noted, { text: "a" })
     for (const { name } of all) yield* until("succeeded", name)
     assert.deepStrictEqual(yield* sql("select level, count(*)::integer from levels group by 1 order by 1"), [
       { level: "repeatable read", count: 2 },
       { level: "serializable", count: 5 },
     ])
-    assert.lengthOf(log, 1)
-    assert.match(log[0]!, /action "first" names no isolation.*repeatable read/)
   }),
 )
 

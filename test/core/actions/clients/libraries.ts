@@ -85,7 +85,7 @@ export interface Ledger {
 export interface Opening {
   readonly url: string
   readonly poolSize: number
-  readonly isolation?: DatabaseClient["isolation"]
+  readonly isolation: DatabaseClient["isolation"]
   /** The folder of `generatePrisma`. */
   readonly folder: string
 }

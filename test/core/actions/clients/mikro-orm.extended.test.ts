@@ -167,8 +167,8 @@ it.live("the pool gets back a connection that breaks in a transaction", () =>
 
 it("a manager, and an ORM on SQLite, are refused", () => {
   const orm = new OnSqlite({ dbName: ":memory:", entities: [Note] })
-  assert.throws(() => fromMikroOrm(orm.em as never), /must be a MikroORM/)
-  assert.throws(() => fromMikroOrm(orm), /must be on PostgreSQL/)
+  assert.throws(() => fromMikroOrm(orm.em as never, { isolation: "repeatable read" }), /must be a MikroORM/)
+  assert.throws(() => fromMikroOrm(orm, { isolation: "repeatable read" }), /must be on PostgreSQL/)
 })
 
 it.live("a service of NestJS with a pessimistic lock pays one of eight withdrawals, each in one run", () =>

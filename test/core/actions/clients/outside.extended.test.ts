@@ -63,7 +63,9 @@ it.live("only an extension of Prisma that gives a query its own transaction is r
     const { ledger, url } = yield* open("Prisma")
     const prisma = ledger.orm
     const extended = (name: string, $allOperations: (call: any) => Promise<unknown>) => {
-      const client = fromPrisma(prisma.$extends({ query: { $allModels: { $allOperations } } }))
+      const client = fromPrisma(prisma.$extends({ query: { $allModels: { $allOperations } } }), {
+        isolation: "repeatable read",
+      })
       return crediting(ledger, undefined, { name, client })
     }
     yield* start(storeAt(url), [

@@ -13,7 +13,7 @@ import { actionsOf, type Point, storeOf, type Task, WAIT } from "./runner.ts"
 /** Checks that balances and events equal the chain after kills, a freeze, a timeout, a lost connection, contention and a fork. */
 export const surviveFaults = Effect.fnUntraced(function* (
   { open, postgres }: Ledgers,
-  variant: Pick<Task, "library" | "isolation" | "isStore" | "batch">,
+  variant: Pick<Task, "library" | "isStore" | "batch"> & Partial<Pick<Task, "isolation">>,
 ) {
   const { ledger, sql, balances, ...opening } = yield* open(variant.library, 10, variant.isolation)
   const task: Task = { ...opening, ...variant, storageUrl: yield* postgres.database, points: yield* temporaryFolder }
