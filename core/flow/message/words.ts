@@ -1,4 +1,4 @@
-import { Predicate, Result, Schema } from "effect"
+import { Predicate, Result, Schema, Struct } from "effect"
 import { shortHex } from "../../base/format.ts"
 import { defang, defangExcept, MAX_NAME_LENGTH, oneLine } from "../../base/defang.ts"
 import { firstFew } from "../../base/text.ts"
@@ -102,7 +102,9 @@ const plainFields = (value: Json, name: string): ReadonlyArray<WordedField> => {
 
 const plainEvent = (event: JsonObject): WordedEvent => {
   const fields = plainFields(event, "")
-  const parts = fields.map(({ name, value }) => `${name} ${shortHex(value)}`)
+  // The sentence has room for three fields, and `block` only says where the event was found.
+  const own = Predicate.isObject(event["block"]) ? plainFields(Struct.omit(event, ["block"]), "") : fields
+  const parts = own.map(({ name, value }) => `${name} ${shortHex(value)}`)
   return {
     text: parts.length === 0 ? "A match" : `A match with ${firstFew(parts, 3, (part) => defang(part, 120))}`,
     fields,

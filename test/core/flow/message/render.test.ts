@@ -34,6 +34,12 @@ describe("a source's wording", () => {
     messageOf(event, { source: { ...evmRpc, wording: { event: hook } } as SourcePlugin })
   const plain = renderMessage([{ id: "0", monitor: "watch", network: "net", event }], {})
 
+  it("is replaced by a sentence about the event's own fields, and not about its block", () => {
+    const tick = { block: { number: 5, hash: "0x05" }, second: 5 }
+    const { text } = renderMessage([{ id: "0", monitor: "ticks", network: "time", event: tick }], {})
+    assert.strictEqual(text, "A match with second 5")
+  })
+
   it("is not needed, nor are the monitor and the network", () => {
     assert.deepInclude(plain, {
       title: "watch",
