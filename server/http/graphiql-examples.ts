@@ -130,8 +130,8 @@ subscription Matches {
 `
 
 const RETRACTIONS = `# Each match that is retracted because a
-# reorganisation orphaned its block. The
-# subscription "feed" has both kinds, in order.
+# reorganisation orphaned its block. The tab
+# Feed has both kinds, in order.
 subscription Retractions {
   retractions {
     position
@@ -139,6 +139,35 @@ subscription Retractions {
     matchId
     message { title text }
     cursor { primary }
+  }
+}
+`
+
+const FEED = `# Matches and their retractions, in order.
+# Use this one to keep your own state. To
+# resume, pass the last position as "after".
+subscription Feed {
+  feed(checkpoints: false) {
+    __typename
+    position
+    ... on MatchEmitted {
+      match { id monitor message { text } }
+    }
+    ... on MatchRetracted {
+      matchId
+      monitor
+    }
+  }
+}
+`
+
+const CHECKPOINTS = `# How far each network has been read and
+# delivered, now and after each advance.
+subscription Checkpoints {
+  checkpoints {
+    network
+    cursor { primary }
+    updatedAt
   }
 }
 `
@@ -239,6 +268,8 @@ export const EXAMPLES: ReadonlyArray<string> = [
   OVERVIEW,
   MATCHES,
   RETRACTIONS,
+  FEED,
+  CHECKPOINTS,
   ADD_NETWORK,
   ADD_SINK,
   ADD_MONITOR,

@@ -1,29 +1,65 @@
 /*
- * GraphiQL keeps headers for each tab, and asks for the schema before anyone could enter a token. This script gives the
- * token that was entered last to every tab without one of its own, and then loads the schema again.
+ * Keeps GraphiQL's token in one place, where the user can see and remove it.
+ *
+ * GraphiQL has headers for each tab, stores them with its tabs and its history, and asks for the schema before anyone could
+ * enter a token. So this script saves only the token that was entered last, and gives it to every tab without one of its
+ * own. A notice shows that there is a token, and its button forgets it. Signing out of the console does the same.
  */
-import { PAGE_AUTHORIZATION } from "./credentials.ts"
+import { GRAPHIQL_TOKEN_KEY } from "./graphiql-token-key.ts"
 
 const PLACEHOLDER = "Bearer <the API token>"
 
 /** The headers with which each tab starts on a server that needs a token. */
 export const TOKEN_HEADERS = JSON.stringify({ authorization: PLACEHOLDER }, null, 2)
 
-/** The call in Yoga's page that starts GraphiQL. Its options are JSON, so they cannot carry a listener. */
-const START = "YogaGraphiQL.renderYogaGraphiQL("
-
-const SCRIPT = `<script>
-const startWithSharedToken = (isBehindBasic, root, options) => {
-  // GraphiQL stores the headers of its tabs under this prefix, and its setting "Clear storage" removes them all.
-  const KEY = "graphiql:authorization"
-  const mayStore = () => localStorage.getItem("graphiql:shouldPersistHeaders") !== "false"
-  const isToken = (value) => typeof value === "string" && value !== ${JSON.stringify(PLACEHOLDER)}
+/** Defines `keepToken()`, which returns GraphiQL's options, and a function that adds the token to a tab's headers. */
+export const TOKEN_SCRIPT = `<style>
+#token{position:fixed;left:76px;bottom:24px;z-index:9;padding:8px 12px;border-radius:8px;background:#3b4b68;color:#fff;font:14px Roboto,sans-serif}
+#token button{margin-left:12px;font:inherit;cursor:pointer}
+</style><script>
+const keepToken = () => {
+  const KEY = ${JSON.stringify(GRAPHIQL_TOKEN_KEY)}
+  const PLACEHOLDER = ${JSON.stringify(PLACEHOLDER)}
+  const isToken = (value) => typeof value === "string" && value !== "" && value !== PLACEHOLDER
   // The text is not parsed, because it is often not valid JSON while someone types.
-  const tokenIn = (text) => [/"authorization"\\s*:\\s*"([^"]+)"/i.exec(text ?? "")?.[1]].find(isToken) ?? null
+  const HEADER = /("authorization"\\s*:\\s*")([^"\\n]*)/gi
+  const authorizationIn = (headers) => [...(headers ?? "").matchAll(HEADER)][0]?.[2]
+  const withoutToken = (headers) => headers?.replace(HEADER, "$1" + PLACEHOLDER) ?? null
 
+  const cleaned = (key, text) => {
+    if (key === "graphiql:headers") return withoutToken(text)
+    if (!["graphiql:tabState", "graphiql:queries", "graphiql:favorites"].includes(key)) return text
+    return JSON.stringify(JSON.parse(text), (name, value) => (name === "headers" ? withoutToken(value) : value))
+  }
+  const storedKeys = () => Object.keys(localStorage).filter((key) => key.startsWith("graphiql:"))
+  const storage = {
+    getItem: (key) => localStorage.getItem(key),
+    setItem: (key, text) => localStorage.setItem(key, cleaned(key, text)),
+    removeItem: (key) => localStorage.removeItem(key),
+    clear: () => storedKeys().forEach(storage.removeItem),
+  }
+  // The browser may hold copies from a page that did not clean them.
+  for (const key of storedKeys()) storage.setItem(key, storage.getItem(key))
+
+  const mayStore = () => localStorage.getItem("graphiql:shouldPersistHeaders") !== "false"
   if (!mayStore()) localStorage.removeItem(KEY)
-  let inEditor = tokenIn(localStorage.getItem("graphiql:headers"))
-  let shared = localStorage.getItem(KEY) ?? inEditor
+  let shared = localStorage.getItem(KEY)
+  const authorizationsOf = (tabs) => new Map(tabs.map(({ id, headers }) => [id, authorizationIn(headers)]))
+  let authorizationOfTab = authorizationsOf(JSON.parse(storage.getItem("graphiql:tabState"))?.tabs ?? [])
+
+  const notice = Object.assign(document.createElement("div"), { id: "token", role: "status" })
+  const forget = Object.assign(document.createElement("button"), { textContent: "Forget the token" })
+  notice.append("GraphiQL has your token.", forget)
+  document.body.append(notice)
+  const updateNotice = () => (notice.hidden = ![shared, ...authorizationOfTab.values()].some(isToken))
+  updateNotice()
+
+  // Loading the page again also takes the token out of the editors, and ends a subscription that runs with it.
+  forget.onclick = () => {
+    localStorage.removeItem(KEY)
+    location.reload()
+  }
+  addEventListener("storage", ({ key, newValue }) => key === KEY && newValue === null && location.reload())
 
   let timer
   const loadSchemaSoon = () => {
@@ -35,18 +71,22 @@ const startWithSharedToken = (isBehindBasic, root, options) => {
     }, 300)
   }
 
-  // GraphiQL also calls this when another tab is opened, which must not bring back that tab's older token.
-  const onEditHeaders = (text) => {
-    const before = inEditor
-    inEditor = tokenIn(text)
-    const isTyped = document.activeElement?.closest(".graphiql-editor-tool") != null
-    const isEntered = inEditor !== null && (shared === null || (isTyped && inEditor !== before))
-    const isDeleted = isTyped && inEditor === null && before !== null && before === shared
-    if (!isEntered && !isDeleted) return
-    shared = inEditor
-    if (isEntered && mayStore()) localStorage.setItem(KEY, shared)
+  const share = (authorization) => {
+    shared = isToken(authorization) ? authorization : null
+    if (shared !== null && mayStore()) localStorage.setItem(KEY, shared)
     else localStorage.removeItem(KEY)
-    if (isEntered) loadSchemaSoon()
+    if (shared !== null) loadSchemaSoon()
+  }
+
+  // Only an edit counts. Opening another tab must not bring back that tab's older token.
+  const onTabChange = ({ tabs }) => {
+    const before = authorizationOfTab
+    authorizationOfTab = authorizationsOf(tabs)
+    for (const [id, authorization] of authorizationOfTab) {
+      const isEdited = before.has(id) ? authorization !== before.get(id) : isToken(authorization)
+      if (isEdited) share(authorization)
+    }
+    updateNotice()
   }
 
   const withToken = (given) => {
@@ -55,28 +95,6 @@ const startWithSharedToken = (isBehindBasic, root, options) => {
     return Object.fromEntries(headers)
   }
 
-  const besideBasic = ({ authorization = "none", ...others }) => ({ ...others, "${PAGE_AUTHORIZATION}": authorization })
-  const headersOf = (given) => (isBehindBasic ? besideBasic(withToken(given)) : withToken(given))
-
-  const nativeFetch = fetch
-  window.fetch = (url, init) =>
-    nativeFetch(url, init?.method === "POST" ? { ...init, headers: headersOf(init.headers) } : init)
-
-  // A subscription carries the headers of its tab in its message.
-  const nativeSend = WebSocket.prototype.send
-  WebSocket.prototype.send = function (text) {
-    const message = JSON.parse(text)
-    if (message.type === "subscribe") {
-      const { extensions } = message.payload
-      message.payload.extensions = { ...extensions, headers: withToken(extensions?.headers) }
-    }
-    nativeSend.call(this, JSON.stringify(message))
-  }
-
-  YogaGraphiQL.renderYogaGraphiQL(root, { ...options, onEditHeaders })
+  return { options: { storage, onTabChange }, withToken }
 }
 </script>`
-
-/** Changes Yoga's page, so that a token has to be entered only once. */
-export const withSharedToken = (page: string, isBehindBasic: boolean): string =>
-  page.replace(START, `startWithSharedToken(${isBehindBasic}, `).replace("</head>", () => `${SCRIPT}</head>`)

@@ -5,7 +5,8 @@ import { Clock, Effect } from "effect"
 import { hasBasic } from "./credentials.ts"
 import { COUNTDOWN, COUNTDOWN_HEADER, ReorgSchedule } from "./graphiql-countdown.ts"
 import { EXAMPLES } from "./graphiql-examples.ts"
-import { TOKEN_HEADERS, withSharedToken } from "./graphiql-token.ts"
+import { FETCHER_SCRIPT } from "./graphiql-fetcher.ts"
+import { TOKEN_HEADERS, TOKEN_SCRIPT } from "./graphiql-token.ts"
 import { acceptsGzip } from "./reply.ts"
 
 /** Keeps the page from loading anything from other sites. */
@@ -22,8 +23,30 @@ const CONTENT_SECURITY_POLICY = [
   "frame-ancestors 'none'",
 ].join("; ")
 
-/** A style that keeps tabs in place. GraphiQL shifts a tab the first time it is pressed, which loses the click. */
-const TABS_STAY = "<style>.graphiql-tab:focus-within{transform:none!important}</style></head>"
+/**
+ * Keeps tabs in place, because GraphiQL shifts a tab the first time it is pressed, which loses the click. The logo gives way
+ * to them.
+ */
+const TABS_STYLE = `<style>
+.graphiql-tab:focus-within{transform:none!important}
+.graphiql-logo{display:none}
+</style>`
+
+/** The call in Yoga's page that starts GraphiQL. Its options are JSON, so they cannot carry a function. */
+const START = "YogaGraphiQL.renderYogaGraphiQL("
+
+const startScript = (hasToken: boolean, isBehindBasic: boolean) => `<script>
+const start = (root, options) => {
+  const token = ${hasToken ? "keepToken()" : "{ withToken: (headers) => headers }"}
+  ${START}root, {
+    ...options,
+    ...token.options,
+    fetcher: makeFetcher(token.withToken, ${isBehindBasic}),
+    // Yoga's listener copies the editor's text into the URL, though it may hold a secret, or be too long for a request.
+    onEditQuery: undefined,
+  })
+}
+</script>`
 
 const render = async (
   hasToken: boolean,
@@ -32,14 +55,19 @@ const render = async (
 ): Promise<{ readonly plain: Buffer; readonly gzipped: Buffer }> => {
   const { renderGraphiQL } = await import("@graphql-yoga/render-graphiql")
   const headers = hasToken ? TOKEN_HEADERS : null
-  // Without an endpoint it calls its own path, which also holds behind a proxy with a prefix.
+  const additions = [
+    TABS_STYLE,
+    isDevnet ? COUNTDOWN : "",
+    hasToken ? TOKEN_SCRIPT : "",
+    FETCHER_SCRIPT,
+    startScript(hasToken, isBehindBasic),
+  ]
   const page = renderGraphiQL({
     title: "blockwatcher",
-    subscriptionsProtocol: "WS",
     ...(headers === null ? {} : { defaultHeaders: headers }),
     defaultTabs: EXAMPLES.map((query) => ({ query, headers })),
-  }).replace("</head>", (isDevnet ? COUNTDOWN : "") + TABS_STAY)
-  const plain = Buffer.from(hasToken ? withSharedToken(page, isBehindBasic) : page)
+  })
+  const plain = Buffer.from(page.replace(START, "start(").replace("</head>", () => `${additions.join("")}</head>`))
   return { plain, gzipped: await promisify(gzip)(plain) }
 }
 

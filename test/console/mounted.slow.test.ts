@@ -61,15 +61,11 @@ describe("the mounted console", () => {
     const introspected = page.waitForResponse((one) => one.request().postData()?.includes("__schema") === true)
     await press(page, "link", "GraphiQL")
     assert.strictEqual((await introspected).status(), 200)
-    // GraphiQL sends its token with each operation, after a handshake that has only the host's password.
-    const answer = await page.evaluate(`new Promise((resolve) => {
-      const socket = new WebSocket("ws://${address}graphql", "graphql-transport-ws")
-      const operation = { type: "subscribe", id: "1", payload: { query: "{ me { scope } }" } }
-      socket.onopen = () => socket.send('{"type":"connection_init"}')
-      socket.onmessage = ({ data }) => data.includes("connection_ack") ? socket.send(JSON.stringify(operation)) : resolve(data)
-      socket.onclose = ({ reason }) => resolve(reason)
-    })`)
-    assert.include(answer as string, "ADMIN")
+    // GraphiQL sends its token with each subscription, after a handshake that has only the host's password.
+    await page.locator(".graphiql-tab-button", { hasText: "Checkpoints" }).click()
+    await page.waitForFunction(`localStorage.getItem("graphiql:query")?.includes("Checkpoints")`)
+    await page.locator(".graphiql-execute-button").click()
+    await page.locator(".result-window", { hasText: "updatedAt" }).waitFor()
     assert.lengthOf(challenged, 1)
   })
 

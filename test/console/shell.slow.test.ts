@@ -27,6 +27,20 @@ describe("the console's shell", () => {
     await page.getByLabel("API token").waitFor()
   })
 
+  it("takes GraphiQL's token along when it signs out, also from a window that is open", async () => {
+    const page = await app.open("/")
+    await page.evaluate(`localStorage.setItem("graphiql:authorization", "Bearer ${tokenOf("admin")}")`)
+    const graphiql = await app.context.newPage()
+    await graphiql.goto(new URL("graphql", page.url()).href)
+    const forget = graphiql.getByRole("button", { name: "Forget the token" })
+    await forget.waitFor()
+
+    await Promise.all([graphiql.waitForEvent("load"), press(page, "button", "Sign out")])
+    await graphiql.locator(".graphiql-execute-button").waitFor()
+    assert.isFalse(await forget.isVisible())
+    assert.notInclude(await graphiql.evaluate<string>("JSON.stringify(localStorage)"), tokenOf("admin"))
+  })
+
   it("asks for a token again when its own is removed", async () => {
     const page = await app.open("/nowhere", "operate")
     await page.getByText("Connected", { exact: true }).waitFor()

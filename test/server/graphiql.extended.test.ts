@@ -45,12 +45,32 @@ const enterHeaders = async (page: Page, headers: string) => {
   await page.keyboard.press("Delete")
   // The editor closes the brace itself.
   await page.keyboard.insertText(headers.replace(/}$/, ""))
-  await page.waitForFunction(
-    `localStorage.getItem("graphiql:headers")?.startsWith(${JSON.stringify(headers.replace(/}$/, ""))})`,
-  )
 }
 
-const enterToken = (page: Page, token: string) => enterHeaders(page, `{ "authorization": "Bearer ${token}"}`)
+const SAVED_TOKEN = `localStorage.getItem("graphiql:authorization")`
+
+const enterToken = async (page: Page, token: string) => {
+  await enterHeaders(page, `{ "authorization": "Bearer ${token}"}`)
+  await page.waitForFunction(`${SAVED_TOKEN} === "Bearer ${token}"`)
+}
+
+const deleteToken = async (page: Page) => {
+  await enterHeaders(page, `{ "x-other": "1"}`)
+  await page.waitForFunction(`${SAVED_TOKEN} === null`)
+}
+
+const forgetButton = (page: Page) => page.getByRole("button", { name: "Forget the token" })
+
+const everythingStored = (page: Page) => page.evaluate<string>("JSON.stringify([localStorage, sessionStorage])")
+
+/** Replaces the operation of the open tab. */
+const enterQuery = async (page: Page, query: string) => {
+  await page.locator(".graphiql-query-editor .view-lines").first().click()
+  await page.keyboard.press("Control+A")
+  await page.keyboard.press("Delete")
+  await page.keyboard.insertText(query)
+  await page.waitForFunction(`localStorage.getItem("graphiql:query")?.includes(${JSON.stringify(query)})`)
+}
 
 /** Runs the open tab's query, and returns the HTTP status of the answer. */
 const statusOf = async (page: Page, operation: string) => {
@@ -227,11 +247,123 @@ describe("GraphiQL in a browser", () => {
         await showsSchema(page)
         assert.strictEqual(await statusOf(page, "Overview"), 200)
 
-        // Deleting the token where it was entered takes it from every tab.
-        await openTab(page, "Retractions")
-        await enterHeaders(page, `{ "x-other": "1"}`)
+        // Deleting the header in any tab takes the token from every tab.
+        await page.reload()
+        await deleteToken(page)
         await openTab(page, "Overview")
         assert.strictEqual(await statusOf(page, "Overview"), 401)
+      })
+    }).pipe(Effect.scoped),
+  )
+
+  it.live("shows that it has a token, and forgets it in every tab, window and history entry at once", () =>
+    Effect.gen(function* () {
+      const server = yield* serve({ token: Redacted.make("s3cret") })
+      const { context } = yield* launchBrowser
+      yield* Effect.promise(async () => {
+        const page = await context.newPage()
+        page.setDefaultTimeout(PATIENCE_MS)
+        await page.goto(server.url)
+        await openTab(page, "ChangeKey")
+        assert.isFalse(await forgetButton(page).isVisible())
+        await enterToken(page, "s3cret")
+        assert.strictEqual(await statusOf(page, "ChangeKey"), 200)
+        await openTab(page, "Overview")
+        await enterToken(page, "s3cret")
+        assert.strictEqual(await statusOf(page, "Overview"), 200)
+
+        const other = await context.newPage()
+        await other.goto(server.url)
+        await Promise.all([page.waitForEvent("load"), other.waitForEvent("load"), forgetButton(other).click()])
+
+        assert.notInclude(await everythingStored(page), "s3cret")
+        await openTab(page, "ChangeKey")
+        assert.strictEqual(await statusOf(page, "ChangeKey"), 401)
+        assert.isFalse(await forgetButton(page).isVisible())
+      })
+    }).pipe(Effect.scoped),
+  )
+
+  it.live("removes the copies of a token that an earlier page stored with its tabs and history", () =>
+    Effect.gen(function* () {
+      const server = yield* serve({ token: Redacted.make("s3cret") })
+      const { context } = yield* launchBrowser
+      yield* Effect.promise(async () => {
+        const page = await context.newPage()
+        await page.goto(`${server.origin}/health`)
+        const headers = `{ "Authorization": "Bearer s3cret" }`
+        const stored = {
+          "graphiql:headers": headers,
+          "graphiql:queries": JSON.stringify({ queries: [{ query: "query Mine { me { scope } }", headers }] }),
+        }
+        await page.evaluate(`Object.assign(localStorage, ${JSON.stringify(stored)})`)
+        await page.goto(server.url)
+        await openTab(page, "Overview")
+        assert.notInclude(await everythingStored(page), "s3cret")
+        assert.include(await everythingStored(page), "query Mine")
+      })
+    }).pipe(Effect.scoped),
+  )
+
+  it.live("keeps the editor's text out of the URL, and still opens a link with a query", () =>
+    Effect.gen(function* () {
+      const server = yield* serve()
+      const { context } = yield* launchBrowser
+      yield* Effect.promise(async () => {
+        const page = await context.newPage()
+        await page.goto(server.url)
+        await openTab(page, "AddSink")
+        await enterQuery(page, "# secret: hunter2")
+        assert.strictEqual(page.url(), server.url)
+
+        await page.goto(`${server.url}?query=${encodeURIComponent("query Linked { me { scope } }")}`)
+        await openTab(page, "Linked")
+        await execute(page)
+        await shows(page, `"scope": "ADMIN"`)
+      })
+    }).pipe(Effect.scoped),
+  )
+
+  it.live("says where to resume when the server stops during a subscription", () =>
+    Effect.gen(function* () {
+      const server = yield* serve()
+      const { context } = yield* launchBrowser
+      yield* Effect.promise(async () => {
+        const page = await context.newPage()
+        await page.goto(server.url)
+        await openTab(page, "Feed")
+        await execute(page)
+        await waitUntilAsync("the subscription runs", () => server.engine.running === 1)
+        const item = emitted(7)
+        server.engine.publish(item)
+        await shows(page, `"id": "match-7"`)
+
+        await server.close()
+        await shows(page, "Connection lost")
+        await shows(page, `"position": "${item.position}"`)
+        await button(page, "Execute").waitFor()
+      })
+    }).pipe(Effect.scoped),
+  )
+
+  it.live("follows the demo's checkpoints, and shows the warning about a monitor that does not exist", () =>
+    Effect.gen(function* () {
+      const origin = yield* startDemo
+      const { context } = yield* launchBrowser
+      yield* Effect.promise(async () => {
+        const page = await context.newPage()
+        page.setDefaultTimeout(PATIENCE_MS)
+        await page.goto(`${origin}/graphql`)
+        await openTab(page, "Checkpoints")
+        await execute(page)
+        await shows(page, `"network": "devnet"`)
+        await stop(page)
+
+        await page.goto(`${origin}/graphql?query=subscription Typo { matches(monitor: "tick") { position } }`)
+        await openTab(page, "Typo")
+        await execute(page)
+        await shows(page, `"warnings"`)
+        await shows(page, "tick")
       })
     }).pipe(Effect.scoped),
   )

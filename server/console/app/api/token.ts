@@ -1,3 +1,5 @@
+import { GRAPHIQL_TOKEN_KEY } from "../../../http/graphiql-token-key.ts"
+
 const KEY = `blockwatcher token ${location.pathname}`
 
 /**
@@ -18,11 +20,12 @@ export const hasToken = (): boolean => token !== null
 
 export const authorization = (): Record<string, string> => (token === null ? {} : { authorization: `Bearer ${token}` })
 
-/** Keeps a token for this tab, or with `isRemembered` for this browser. Null forgets it. */
+/** Keeps a token for this tab, or with `isRemembered` for this browser. Null forgets it, and GraphiQL's too. */
 export const setToken = (value: string | null, isRemembered = false): void => {
   token = value
   attempt(() => {
     for (const storage of [sessionStorage, localStorage]) storage.removeItem(KEY)
-    if (value !== null) (isRemembered ? localStorage : sessionStorage).setItem(KEY, value)
+    if (value === null) localStorage.removeItem(GRAPHIQL_TOKEN_KEY)
+    else (isRemembered ? localStorage : sessionStorage).setItem(KEY, value)
   })
 }

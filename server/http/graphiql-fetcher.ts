@@ -1,0 +1,74 @@
+/*
+ * How GraphiQL's page talks to the server: queries and mutations over HTTP, and each subscription over its own WebSocket.
+ *
+ * Yoga's own fetcher ignores the server's warnings, which arrive as pings. After a lost connection it either subscribes again
+ * from the present, which hides a gap, or replaces the last position by a DOM event. The page does not expose its client.
+ */
+import { PAGE_AUTHORIZATION } from "./credentials.ts"
+
+/** Defines `makeFetcher(withToken, isBehindBasic)`, which returns GraphiQL's `fetcher`. */
+export const FETCHER_SCRIPT = `<script>
+const makeFetcher = (withToken, isBehindBasic) => {
+  // The page's own path also holds behind a proxy with a prefix.
+  const endpoint = location.origin + location.pathname
+
+  const besideBasic = ({ authorization = "none", ...others }) => ({ ...others, "${PAGE_AUTHORIZATION}": authorization })
+  const post = async (operation, headers) => {
+    const response = await fetch(endpoint, {
+      method: "POST",
+      headers: {
+        accept: "application/graphql-response+json, application/json",
+        "content-type": "application/json",
+        ...(isBehindBasic ? besideBasic(headers) : headers),
+      },
+      body: JSON.stringify(operation),
+    })
+    return response.json()
+  }
+
+  const connectionLost = (reason, position) => {
+    const cause = reason === "" ? "" : " (" + reason + ")"
+    const resume = position === undefined ? "" : ' To miss nothing, pass this position as "after".'
+    return { message: "Connection lost" + cause + ". Run the subscription again." + resume, extensions: { position } }
+  }
+
+  const subscribe = (operation, headers, observer) => {
+    const socket = new WebSocket(endpoint.replace("http", "ws"), "graphql-transport-ws")
+    const send = (message) => socket.send(JSON.stringify(message))
+    const unsubscribe = () => {
+      socket.onopen = socket.onmessage = socket.onclose = null
+      socket.close(1000)
+    }
+    const end = (errors) => {
+      unsubscribe()
+      if (errors !== undefined) observer.next({ errors })
+      observer.complete()
+    }
+    let position
+    socket.onopen = () => send({ type: "connection_init" })
+    socket.onmessage = ({ data }) => {
+      const { type, payload } = JSON.parse(data)
+      if (type === "connection_ack") {
+        send({ type: "subscribe", id: "1", payload: { ...operation, extensions: { headers } } })
+      } else if (type === "next") {
+        position = Object.values(payload.data ?? {})[0]?.position ?? position
+        observer.next(payload)
+      } else if (type === "ping") {
+        send({ type: "pong", payload })
+        if (payload?.warning !== undefined) observer.next({ extensions: { warnings: [payload.warning] } })
+      } else if (type === "error" || type === "complete") {
+        end(payload)
+      }
+    }
+    socket.onclose = ({ reason }) => end([connectionLost(reason, position)])
+    return { unsubscribe }
+  }
+
+  return (operation, { headers, documentAST } = {}) => {
+    const operations = documentAST?.definitions.filter(({ kind }) => kind === "OperationDefinition") ?? []
+    const chosen = operations.find(({ name }) => name?.value === operation.operationName) ?? operations[0]
+    if (chosen?.operation !== "subscription") return post(operation, withToken(headers))
+    return { subscribe: (observer) => subscribe(operation, withToken(headers), observer) }
+  }
+}
+</script>`
