@@ -17,6 +17,7 @@ const LEFT_OUT = [
   "@graphql-yoga/render-graphiql",
   "jsonc-parser",
   "pg",
+  "pg-connection-string",
   "pg-cursor",
   "@mikro-orm/seeder",
   "@mikro-orm/entity-generator",
