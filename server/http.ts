@@ -7,6 +7,7 @@ import { type OptionKeys, refuseUnknownOptions } from "../core/plugin/config/unk
 import type { Started } from "../core/services/blockwatcher.ts"
 import { DeadLetters } from "../core/services/dead-letters.ts"
 import type { AccessOptions } from "./access/access.ts"
+import { readTokenConfig, type TokenConfig } from "./access/tokens.ts"
 import type { Services } from "./graphql/services.ts"
 import { GRAPHQL_PATH } from "./graphql/yoga.ts"
 import { isLoopback } from "./http/guard.ts"
@@ -14,7 +15,7 @@ import { makeHandlers } from "./http/handlers.ts"
 import { type GraphqlHandlers, mount, type MountOptions } from "./http/mount.ts"
 import { originOf } from "./http/origin.ts"
 
-/** The server could not listen. `code` is that of the system, or `TOKEN_REQUIRED`. */
+/** The server could not listen. `code` is that of the system, `TOKEN_REQUIRED` or `TOKEN_UNREADABLE`. */
 export class ListenError extends Schema.TaggedError<ListenError>()("ListenError", {
   host: Schema.String,
   port: Schema.Number,
@@ -26,6 +27,8 @@ export class ListenError extends Schema.TaggedError<ListenError>()("ListenError"
     switch (this.code) {
       case "TOKEN_REQUIRED":
         return `cannot listen on ${where} without a token: anyone who can reach it could change everything. Pass token, tokensFile or authenticate, or listen on 127.0.0.1.`
+      case "TOKEN_UNREADABLE":
+        return `cannot listen on ${where} without its token: ${this.cause}.`
       case "EADDRINUSE":
         return `cannot listen on ${where}: the port is in use. Stop the process that uses it, or set BLOCKWATCHER_PORT to another one.`
       case "EACCES":
@@ -43,7 +46,9 @@ export class ListenError extends Schema.TaggedError<ListenError>()("ListenError"
 }
 
 /** The options of `GraphqlServer.layer`: where the server listens, and who may call it. */
-export interface GraphqlServerOptions extends AccessOptions {
+export interface GraphqlServerOptions extends Omit<AccessOptions, "token"> {
+  /** An admin token, a `Config` of one, or null. `file:PATH` follows the token in that file. */
+  readonly token: Redacted.Redacted | TokenConfig | null
   /** The address to listen on. Default: 127.0.0.1, which only this machine can reach. Beyond loopback, it needs a token. */
   readonly host?: string | undefined
   /** The port to listen on; 0 picks a free one. Default: 4000. */
@@ -84,17 +89,14 @@ export class GraphqlServer extends Context.Service<
    *
    * @example
    * ```ts
-   * import { Config, Effect, Layer } from "effect"
+   * import { Config, Layer } from "effect"
    * import { Blockwatcher, layerSqlite } from "blockwatcher"
    * import { GraphqlServer } from "blockwatcher/server"
    *
    * const runtime = Blockwatcher.layer({ storage: layerSqlite({ path: "data/watch.db" }) })
    *
-   * const program = Effect.gen(function* () {
-   *   const token = yield* Config.Redacted("BLOCKWATCHER_API_TOKEN")
-   *   const server = GraphqlServer.layer({ port: 4000, token })
-   *   return yield* Layer.launch(Layer.provide(server, runtime))
-   * })
+   * const server = GraphqlServer.layer({ port: 4000, token: Config.Redacted("BLOCKWATCHER_API_TOKEN") })
+   * const program = Layer.launch(Layer.provide(server, runtime))
    * ```
    */
   static readonly layer = (options: GraphqlServerOptions): Layer.Layer<GraphqlServer, ListenError, Services> => {
@@ -118,7 +120,10 @@ export class GraphqlServer extends Context.Service<
    */
   static readonly start = async (
     runtime: Started,
-    { token, ...options }: Omit<GraphqlServerOptions, "token"> & { readonly token: string | Redacted.Redacted | null },
+    {
+      token,
+      ...options
+    }: Omit<GraphqlServerOptions, "token"> & { readonly token: string | GraphqlServerOptions["token"] },
   ): Promise<GraphqlServer["Service"]> => {
     // As from a variable that is not set.
     if (token === undefined || token === "")
@@ -170,7 +175,11 @@ export class GraphqlServer extends Context.Service<
 
 const make = Effect.fnUntraced(function* (options: GraphqlServerOptions) {
   const { host = "127.0.0.1", port = 4000, closeTimeoutMs = 5000 } = options
-  const handlers = yield* makeHandlers(options, { _tag: "Standalone" })
+  const unreadable = (cause: string) => new ListenError({ host, port, code: "TOKEN_UNREADABLE", cause })
+  const given = options.token
+  const token =
+    given === null || Redacted.isRedacted(given) ? given : yield* Effect.mapError(readTokenConfig(given), unreadable)
+  const handlers = yield* makeHandlers({ ...options, token }, { _tag: "Standalone" })
   if (!handlers.hasToken && !isLoopback(host)) return yield* new ListenError({ host, port, code: "TOKEN_REQUIRED" })
   const server = createServer(handlers.handle)
   server.on("upgrade", (request, socket, head) => {

@@ -72,9 +72,20 @@ const CHECKED = {
   },
   feed: {
     open: [
-      { network: true, monitor: true, severity: true, kinds: true, after: true, strict: true, positionsOf: false },
+      {
+        network: true,
+        monitor: true,
+        severity: true,
+        kinds: true,
+        after: true,
+        strict: true,
+        positionsOf: false,
+        confinedTo: false,
+      },
     ],
-    matches: [{ ...MATCHES, acknowledged: true, first: true, last: true, after: true, before: true }],
+    matches: [
+      { ...MATCHES, acknowledged: true, first: true, last: true, after: true, before: true, confinedTo: false },
+    ],
     alerts: [{ network: true, monitor: true, first: true, after: true }],
     acknowledge: [{ ...MATCHES, match: true, comment: true, upTo: true }],
   },

@@ -219,6 +219,7 @@ const OPERATIONS = {
     matchCountsBySeverity: local,
     routineMatchCounts: local,
     isRoutine: local,
+    networksOf: local,
     silences: local,
   },
   activity: { sinks: local, monitors: local, unconfirmed: local, matchCounts: local, matchCountsOf: local },

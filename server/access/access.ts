@@ -4,7 +4,7 @@ import type { HookResult } from "../../core/plugin/contract/hook.ts"
 import { effectOf } from "../../core/plugin/guard/call.ts"
 import { CHECK_SECRETS_EVERY } from "../../core/definitions/sinks/secret-files.ts"
 import type { Refusal } from "../http/reply.ts"
-import { ANONYMOUS, type Caller, hasScope, SCOPES } from "./caller.ts"
+import { ANONYMOUS, type Caller, monitorsProblem, SCOPES, stillCovers } from "./caller.ts"
 import { apiToken, namedTokens, type Tokens } from "./tokens.ts"
 import { sha256 } from "./tokens-file.ts"
 
@@ -17,8 +17,8 @@ export interface AccessOptions {
   /**
    * Returns the caller of a bearer token that the server does not know, or null to refuse it. It is asked for each
    * operation, again before each mutation, and twice a second for each token in use, whose subscriptions end when it
-   * refuses, fails or lowers the scope. So cache slow lookups. If it fails or takes five seconds, requests fail with
-   * `UNAVAILABLE`.
+   * refuses, fails, lowers the scope or takes a monitor away. So cache slow lookups. If it fails or takes five seconds,
+   * requests fail with `UNAVAILABLE`.
    */
   readonly authenticate?: ((token: Redacted.Redacted) => HookResult<Caller | null, unknown>) | undefined
 }
@@ -28,16 +28,20 @@ export interface Access {
   readonly hasToken: boolean
   /** The caller who presents an `authorization` value. */
   readonly authenticate: (authorization: unknown) => Effect.Effect<Session, Refusal>
+  /** The caller of a token that has the scope `subscribe`. Any other token is refused as if it were wrong. */
+  readonly authenticateSubscriber: (token: string) => Effect.Effect<Session, Refusal>
 }
 
 export interface Session {
   readonly caller: Caller
   /** Checks the token again, and returns its caller as they are now. */
   readonly confirm: Effect.Effect<Caller, Refusal>
-  /** Identifies the session. It is equal for sessions of the same token and scope. */
+  /** Identifies the session. It is equal for sessions of the same token and rights. */
   readonly key: string
-  /** Calls `end` at every check at which the token is invalid or has a lower scope. Returns a function to stop that. */
+  /** Calls `end` at every check at which the token is invalid or has lost a right. Returns a function to stop that. */
   readonly onRevoked: (end: () => void) => () => void
+  /** Counts a subscription of the token until the scope closes, and returns how many the token then has open. */
+  readonly countSubscription: Effect.Effect<number, never, Scope.Scope>
 }
 
 const UNAUTHENTICATED: Refusal = {
@@ -45,6 +49,11 @@ const UNAUTHENTICATED: Refusal = {
   code: "UNAUTHENTICATED",
   message:
     "The API token is missing or wrong: send the header `authorization: Bearer …` (over WebSocket `authorization` in the connection's parameters).",
+}
+
+const NOT_A_SUBSCRIBER: Refusal = {
+  ...UNAUTHENTICATED,
+  message: "The token in the URL is wrong, or its scope is not subscribe. No other scope is accepted in a URL.",
 }
 
 const UNAVAILABLE: Refusal = {
@@ -61,9 +70,13 @@ const unauthenticated = Metric.counter("blockwatcher_unauthenticated_requests_to
   incremental: true,
 })
 
-const decodeCaller = Schema.decodeUnknownEffect(
-  Schema.NullOr(Schema.Struct({ name: Schema.NonEmptyString, scope: Schema.Literals(SCOPES) })),
-)
+const CallerSchema = Schema.Struct({
+  name: Schema.NonEmptyString,
+  scope: Schema.Literals(SCOPES),
+  monitors: Schema.optional(Schema.Array(Schema.String)),
+}).check(Schema.makeFilter(({ scope, monitors }) => monitorsProblem(scope, monitors) ?? true))
+
+const decodeCaller = Schema.decodeUnknownEffect(Schema.NullOr(CallerSchema))
 
 const bearerToken = (authorization: unknown): string | undefined =>
   typeof authorization === "string" ? /^bearer +(\S.*)$/i.exec(authorization.trim())?.[1]!.trim() : undefined
@@ -73,6 +86,7 @@ const OPEN_SESSION: Session = {
   confirm: Effect.succeed(ANONYMOUS),
   key: "",
   onRevoked: () => () => {},
+  countSubscription: Effect.succeed(0),
 }
 
 export const makeAccess = Effect.fnUntraced(function* ({
@@ -84,7 +98,11 @@ export const makeAccess = Effect.fnUntraced(function* ({
   if (setting !== null) known.push(apiToken(setting))
   if (tokensFile != null) known.push(yield* namedTokens(tokensFile))
   if (known.length === 0 && authenticate === undefined) {
-    return { hasToken: false, authenticate: () => Effect.succeed(OPEN_SESSION) }
+    return {
+      hasToken: false,
+      authenticate: () => Effect.succeed(OPEN_SESSION),
+      authenticateSubscriber: () => Effect.fail(NOT_A_SUBSCRIBER),
+    }
   }
   yield* Metric.update(unauthenticated, 0)
 
@@ -105,12 +123,23 @@ export const makeAccess = Effect.fnUntraced(function* ({
   /** The sessions that are open, by their token. */
   const inUse = new Map<string, Set<{ readonly caller: Caller; readonly end: () => void }>>()
 
+  /** The number of open subscriptions, by token. */
+  const subscriptions = new Map<string, number>()
+
+  const addSubscriptions = (token: string, change: 1 | -1) =>
+    Effect.sync(() => {
+      const count = (subscriptions.get(token) ?? 0) + change
+      if (count === 0) subscriptions.delete(token)
+      else subscriptions.set(token, count)
+      return count
+    })
+
   const sessionOf = (token: string, caller: Caller): Session => ({
     caller,
     confirm: Effect.flatMap(callerOf(token), (now) =>
       now === null ? Effect.fail(UNAUTHENTICATED) : Effect.succeed(now),
     ),
-    key: `${caller.scope} ${token}`,
+    key: JSON.stringify([token, caller.scope, caller.monitors]),
     onRevoked: (end) => {
       const use = { caller, end }
       const uses = inUse.get(token) ?? new Set()
@@ -119,13 +148,15 @@ export const makeAccess = Effect.fnUntraced(function* ({
         if (uses.delete(use) && uses.size === 0) inUse.delete(token)
       }
     },
+    countSubscription: Effect.acquireRelease(addSubscriptions(token, 1), () => addSubscriptions(token, -1)),
   })
 
   const check = Effect.fnUntraced(function* (token: string) {
     // What opens during the check may have a newer answer.
     const uses = [...(inUse.get(token) ?? [])]
     const now = yield* Effect.orElseSucceed(callerOf(token), () => null)
-    for (const { caller, end } of uses) if (now === null || !hasScope(now, caller.scope)) end()
+    const isCovered = now === null ? () => false : stillCovers(now)
+    for (const { caller, end } of uses) if (!isCovered(caller)) end()
   })
 
   // Each token has a fiber of its own, so that a slow answer delays no other.
@@ -138,14 +169,18 @@ export const makeAccess = Effect.fnUntraced(function* ({
   if (reloads.length > 0 || authenticate !== undefined)
     yield* Effect.forkScoped(backgroundJob("follow changes of tokens", watch, { before: CHECK_SECRETS_EVERY }))
 
+  const refuse = (refusal: Refusal) => Effect.andThen(Metric.update(unauthenticated, 1), Effect.fail(refusal))
+
   return {
     hasToken: true,
     authenticate: Effect.fnUntraced(function* (authorization) {
       const token = bearerToken(authorization)
       const caller = token === undefined ? null : yield* callerOf(token)
-      if (token !== undefined && caller !== null) return sessionOf(token, caller)
-      yield* Metric.update(unauthenticated, 1)
-      return yield* Effect.fail(UNAUTHENTICATED)
+      return token !== undefined && caller !== null ? sessionOf(token, caller) : yield* refuse(UNAUTHENTICATED)
+    }),
+    authenticateSubscriber: Effect.fnUntraced(function* (token) {
+      const caller = yield* callerOf(token)
+      return caller?.scope === "subscribe" ? sessionOf(token, caller) : yield* refuse(NOT_A_SUBSCRIBER)
     }),
   }
 })

@@ -5,7 +5,7 @@ import { ACTORS } from "../../core/definitions/audit/request.ts"
 import { type Diagnostic, positionsIn, type SeedDocument } from "../../core/definitions/seeds/document.ts"
 import { MAX_PROBLEMS } from "../../core/model/problem.ts"
 import { decodeText, notUtf8 } from "../../core/base/decode-text.ts"
-import { ANONYMOUS, API_TOKEN, type Caller, type Scope, SCOPES } from "./caller.ts"
+import { ANONYMOUS, API_TOKEN, type Caller, monitorsProblem, type Scope, SCOPES } from "./caller.ts"
 
 /** The callers of a tokens file, by the SHA-256 of their tokens. */
 export type NamedTokens = ReadonlyMap<string, Caller>
@@ -46,15 +46,18 @@ export const nameProblem = (name: unknown): string | null => {
 const scopeOf = (written: unknown): Scope | undefined =>
   SCOPES.find((scope) => typeof written === "string" && scope === written.toLowerCase())
 
-const KEYS = ["name", "scope", "token", "sha256"]
+const KEYS = ["name", "scope", "monitors", "token", "sha256"]
 
 /** What is wrong with an entry, by key. No message quotes the file, because a typo can put a token anywhere. */
 function* entryProblems(entry: Readonly<Record<string, unknown>>): Generator<readonly [key: string, message: string]> {
-  const { name, scope, token, sha256: digest } = entry
+  const { name, monitors, token, sha256: digest } = entry
   for (const key of Object.keys(entry)) if (!KEYS.includes(key)) yield [key, `the only keys are ${KEYS.join(", ")}`]
   const ofName = nameProblem(name)
   if (ofName !== null) yield ["name", `name ${ofName}`]
-  if (scopeOf(scope) === undefined) yield ["scope", "scope must be read, operate or admin"]
+  const scope = scopeOf(entry["scope"])
+  if (scope === undefined) yield ["scope", "scope must be subscribe, read, operate or admin"]
+  const ofMonitors = scope === undefined ? null : monitorsProblem(scope, monitors)
+  if (ofMonitors !== null) yield ["monitors", ofMonitors]
   if ((token == null) === (digest == null)) yield ["token", "give either token or sha256"]
   else if (token == null) {
     if (!isDigest(digest)) yield ["sha256", "sha256 must be 64 hex digits"]
@@ -81,7 +84,8 @@ const tokensOf = (documents: ReadonlyArray<SeedDocument>): Result.Result<NamedTo
       if (names.has(entry.name)) report("name", "an earlier entry has the same name")
       if (tokens.has(digest)) report("token", "an earlier entry has the same token")
       names.add(entry.name)
-      tokens.set(digest, { name: entry.name, scope: scopeOf(entry.scope)! })
+      const { name, monitors } = entry
+      tokens.set(digest, { name, scope: scopeOf(entry.scope)!, ...(monitors !== undefined && { monitors }) })
     }
   }
   return problems.length === 0 ? Result.succeed(tokens) : Result.fail(problems)

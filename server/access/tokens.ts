@@ -1,5 +1,6 @@
-import { Effect, Equal, Redacted, Result } from "effect"
+import { type Config, Effect, Equal, Redacted, Result } from "effect"
 import { makeTrouble } from "../../core/plugin/trouble.ts"
+import { readSuppliedValues } from "../../core/services/resources/supplied-values.ts"
 import { currentToken, tokenPath } from "../environment/token-file.ts"
 import { API_TOKEN, type Caller } from "./caller.ts"
 import { type NamedTokens, parseTokens, readTokensText, sha256 } from "./tokens-file.ts"
@@ -42,6 +43,19 @@ export const apiToken = (setting: Redacted.Redacted): Tokens => {
     }),
   }
 }
+
+/** An admin token that is read when the server starts, such as `Config.Redacted("BLOCKWATCHER_API_TOKEN")`. */
+export type TokenConfig = Config.Config<string | Redacted.Redacted>
+
+/** Reads an admin token, or fails with the reason. An empty one fails too, so that a server never opens by mistake. */
+export const readTokenConfig = Effect.fnUntraced(function* (
+  config: TokenConfig,
+): Effect.fn.Return<Redacted.Redacted, string> {
+  const { plain, unread } = yield* readSuppliedValues({ token: config })
+  const token = typeof plain["token"] === "string" ? plain["token"].trim() : ""
+  if (token !== "") return Redacted.make(token)
+  return yield* Effect.fail(unread[0]?.reason ?? "its Config is empty; set it where the program starts")
+})
 
 /** An `authenticate` function that accepts a file's current content as an admin token. */
 export const acceptingTokenIn = (path: string) => (token: Redacted.Redacted) =>

@@ -11,10 +11,10 @@ import type { SharedEvent, SharedResults } from "./shared-results.ts"
 import type { Views } from "./views.ts"
 
 /** What a transport passes with each operation. */
-export type Authenticated = Pick<Session, "caller" | "confirm">
+export type Authenticated = Pick<Session, "caller" | "confirm" | "countSubscription">
 
 /** The context of every resolver: the engine's services, the caller, and the views that this operation has read so far. */
-export interface GraphqlContext extends WithServices, Authenticated {
+export interface GraphqlContext extends Omit<WithServices, "caller">, Authenticated {
   readonly views: Views
   /** The typed inputs of the plugins, as the schema of this operation has them. */
   readonly pluginInputs: PluginInputs

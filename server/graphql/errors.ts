@@ -22,6 +22,7 @@ import type {
 import { type Problem, problemsText } from "../../core/model/problem.ts"
 import type { SourceError } from "../../core/plugin/contract/error.ts"
 import type { NotOwner, StorageError } from "../../core/storage/error.ts"
+import { type Caller, hasScope } from "../access/caller.ts"
 
 /** The errors of the engine's services. */
 export type EngineError =
@@ -88,12 +89,20 @@ export const maskDefect = (
   }
 }
 
+/** The error that a caller sees. A public token does not get the database's own words, which can name anything. */
+const errorFor = (caller: Caller | undefined, error: EngineError | GraphQLError): GraphQLError => {
+  if (error instanceof GraphQLError) return error
+  if (error._tag !== "StorageError" || caller === undefined || hasScope(caller, "read")) return toGraphQLError(error)
+  return new GraphQLError("The server cannot read its database; try again.", { extensions: extensions(error) })
+}
+
 /** The error that clients see for a failed resolver. */
-export const fromCause = (cause: Cause.Cause<EngineError | GraphQLError>): Effect.Effect<GraphQLError> => {
+export const fromCause = (
+  cause: Cause.Cause<EngineError | GraphQLError>,
+  caller: Caller | undefined,
+): Effect.Effect<GraphQLError> => {
   const failure = cause.reasons.find(Cause.isFailReason)
-  if (failure !== undefined) {
-    return Effect.succeed(failure.error instanceof GraphQLError ? failure.error : toGraphQLError(failure.error))
-  }
+  if (failure !== undefined) return Effect.succeed(errorFor(caller, failure.error))
   if (Cause.hasInterruptsOnly(cause)) {
     return Effect.succeed(
       new GraphQLError("The server is shutting down; try again.", { extensions: { code: "UNAVAILABLE" } }),

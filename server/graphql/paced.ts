@@ -34,7 +34,7 @@ export class PacedItems<A> implements AsyncIterableIterator<A> {
   #pull: (next: Effect.Effect<void>) => void
   #onPulled = () => {}
 
-  constructor(context: WithServices, stream: Stream.Stream<A, EngineError>) {
+  constructor(context: WithServices, stream: Stream.Stream<A, EngineError | GraphQLError>) {
     this.#slices = slicesOf(context)
     const run = Stream.runForEachArray(stream, (chunk) =>
       Effect.callback<void>((resume) => {
@@ -46,7 +46,7 @@ export class PacedItems<A> implements AsyncIterableIterator<A> {
       }),
     ).pipe(
       Effect.as(null),
-      Effect.catchCause(fromCause),
+      Effect.catchCause((cause) => fromCause(cause, context.caller)),
       Effect.map((failure) => this.#end(failure)),
     )
     this.#pull = () => (this.#fiber = Effect.runForkWith(context.services)(run))

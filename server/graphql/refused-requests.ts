@@ -60,12 +60,16 @@ const refusalOf = (caller: Caller, node: FieldNode, variables: Params["variables
   return AuditLog.use((log) => log.recordRefusal({ actor: caller.name, operation: field.name, args }, error))
 }
 
-/** Records the mutations of a request that was refused as a whole. One that cannot be parsed names none. */
+/**
+ * Records the mutations of a request that was refused as a whole. One that cannot be parsed names none. A token with the
+ * scope `subscribe` gets no entry, because it is public, and anyone could fill the log with it.
+ */
 export const recordRefused = async (
   context: WithServices,
   caller: Caller,
   { query = "", operationName, variables }: Params,
 ): Promise<void> => {
+  if (!hasScope(caller, "read")) return
   const document = Result.try(() => parse(query, { maxTokens: MAX_TOKENS, noLocation: true }))
   if (Result.isFailure(document)) return
   const refusals = mutationsIn(document.success, operationName).map((node) => refusalOf(caller, node, variables))

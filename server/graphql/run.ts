@@ -12,7 +12,9 @@ export const run = async <A>(
   context: WithServices,
   effect: Effect.Effect<A, EngineError | GraphQLError, Services>,
 ): Promise<A> => {
-  const outcome = await Effect.runPromiseWith(context.services)(Effect.catchCause(effect, fromCause))
+  const outcome = await Effect.runPromiseWith(context.services)(
+    Effect.catchCause(effect, (cause) => fromCause(cause, context.caller)),
+  )
   if (outcome instanceof GraphQLError) throw outcome
   return outcome
 }
@@ -42,5 +44,5 @@ export const readPage = <A>(
  */
 export const subscribe = async <A>(
   context: WithServices,
-  effect: Effect.Effect<Stream.Stream<A, EngineError>, EngineError | GraphQLError, Services>,
+  effect: Effect.Effect<Stream.Stream<A, EngineError | GraphQLError>, EngineError | GraphQLError, Services>,
 ): Promise<PacedItems<A>> => new PacedItems(context, await run(context, effect))

@@ -3,12 +3,12 @@ import type { IncomingMessage, ServerResponse } from "node:http"
 import type { Duplex } from "node:stream"
 import { Effect, Latch } from "effect"
 import { Blockwatcher } from "../../core/services/blockwatcher.ts"
-import { type AccessOptions, makeAccess } from "../access/access.ts"
+import { type AccessOptions, makeAccess, type Session } from "../access/access.ts"
 import { isConsolePath, makeConsole } from "../console/serve.ts"
 import type { Services } from "../graphql/services.ts"
 import { GRAPHQL_PATH, makeYoga, MAX_MESSAGE_BYTES } from "../graphql/yoga.ts"
 import { packageRoot } from "../package.ts"
-import { authenticateRequest, isAuthenticated } from "./credentials.ts"
+import { authenticateRequest, mayRead, requireRead, tokenInUrl } from "./credentials.ts"
 import { makeGraphiql, wantsGraphiql } from "./graphiql.ts"
 import { guard, isJson, notJson } from "./guard.ts"
 import { actionsHealth, canServe, healthBody, isReady, statusOf } from "./health.ts"
@@ -50,9 +50,8 @@ export const makeHandlers = Effect.fnUntraced(function* (
   const graphiql = yield* makeGraphiql(hasToken)
   const serveConsole = yield* makeConsole(packageRoot, prefix)
 
-  const graphql = Effect.fnUntraced(function* (request: IncomingMessage, response: ServerResponse) {
-    if (wantsGraphiql(request)) return yield* graphiql(request, response)
-    const { caller, confirm, onRevoked } = yield* authenticateRequest(access, request.headers)
+  const operate = Effect.fnUntraced(function* (session: Session, request: IncomingMessage, response: ServerResponse) {
+    const { caller, confirm, countSubscription, onRevoked } = session
     if (request.method === "POST" && !isJson(request.headers)) return sendRefusal(response, notJson)
     if (response.destroyed) return
     // A query or mutation that has begun may finish, but not one whose body is still to come.
@@ -64,7 +63,12 @@ export const makeHandlers = Effect.fnUntraced(function* (
     const refusal = refuseParsedBody(request, mayBeLarge ? MAX_UPLOAD_BYTES : MAX_MESSAGE_BYTES)
     if (refusal !== null) return sendRefusal(response, refusal)
     const handle = mayBeLarge ? uploads : yoga
-    return void (yield* Effect.promise(async () => handle(request, response, { caller, confirm })))
+    return void (yield* Effect.promise(async () => handle(request, response, { caller, confirm, countSubscription })))
+  })
+
+  const graphql = Effect.fnUntraced(function* (request: IncomingMessage, response: ServerResponse) {
+    if (wantsGraphiql(request)) return yield* graphiql(request, response)
+    return yield* operate(yield* authenticateRequest(access, request.headers), request, response)
   })
 
   /** The path of a request below the prefix, or null if it is not under the prefix. */
@@ -74,10 +78,15 @@ export const makeHandlers = Effect.fnUntraced(function* (
   }
 
   const route = Effect.fnUntraced(function* (request: IncomingMessage, response: ServerResponse) {
+    const path = pathOf(request)
+    const publicToken = path === GRAPHQL_PATH ? tokenInUrl(access, request) : null
+    if (publicToken !== null) {
+      if (handleCors(["*"], request, response)) return
+      return yield* operate(yield* access.authenticateSubscriber(publicToken), request, response)
+    }
     const refusal = guard(guardOptions, request.headers)
     if (refusal !== null) return sendRefusal(response, refusal)
     if (handleCors(allowedOrigins, request, response)) return
-    const path = pathOf(request)
     // Our client adds /graphql only to a URL without a path.
     if (isMounted && request.method === "POST" && (path === "" || path === "/"))
       return yield* graphql(request, response)
@@ -88,14 +97,14 @@ export const makeHandlers = Effect.fnUntraced(function* (
       case GRAPHQL_PATH:
         return yield* graphql(request, response)
       case "/metrics":
-        yield* authenticateRequest(access, request.headers)
+        yield* requireRead(access, request.headers)
         return sendText(response, METRICS_TYPE, yield* metricsBody)
       case "/healthz":
       case "/readyz":
       case "/servingz": {
         // The program's server has health checks of its own, and may be public.
-        if (isMounted) yield* authenticateRequest(access, request.headers)
-        const showsDetails = isMounted || (yield* isAuthenticated(access, request.headers))
+        if (isMounted) yield* requireRead(access, request.headers)
+        const showsDetails = isMounted || (yield* mayRead(access, request.headers))
         const health = yield* blockwatcher.health
         const passes = path === "/healthz" || (path === "/readyz" ? isReady : canServe)(health)
         const body = showsDetails ? healthBody(health, yield* actionsHealth) : { status: statusOf(health) }

@@ -3,10 +3,11 @@ import type { IncomingMessage, ServerResponse } from "node:http"
 import { Server } from "node:net"
 import type { Duplex } from "node:stream"
 import { Server as TlsServer } from "node:tls"
-import { Effect, Exit, Redacted, Scope } from "effect"
+import { Config, Effect, Exit, Redacted, Scope } from "effect"
 import { PublicUrl } from "../../core/flow/message/console-links.ts"
 import { type OptionKeys, refuseUnknownOptions } from "../../core/plugin/config/unknown-options.ts"
 import type { AccessOptions } from "../access/access.ts"
+import { readTokenConfig, type TokenConfig } from "../access/tokens.ts"
 import type { Services } from "../graphql/services.ts"
 import { makeHandlers } from "./handlers.ts"
 
@@ -14,8 +15,11 @@ import { makeHandlers } from "./handlers.ts"
 export interface MountOptions extends Omit<AccessOptions, "token"> {
   /** The whole path on the server, such as `/ops/bw`. The console is there, and the API at `/graphql` below it. */
   readonly path: string
-  /** An admin token. `file:PATH` follows the token in that file. It is required without `tokensFile` or `authenticate`. */
-  readonly token?: string | Redacted.Redacted | null | undefined
+  /**
+   * An admin token, or a `Config` of one. `file:PATH` follows the token in that file. It is required without `tokensFile`
+   * or `authenticate`.
+   */
+  readonly token?: string | Redacted.Redacted | TokenConfig | null | undefined
   /** The other origins whose pages may call the API, or `*`. List your own too if a proxy changes the `Host` header. */
   readonly allowedOrigins?: ReadonlyArray<string>
 }
@@ -68,12 +72,14 @@ export const prefixOf = (path: string): `/${string}` => {
 }
 
 /** Returns the admin token, or null. Throws without any credentials, because we cannot know who reaches the server. */
-const tokenOf = ({ token, tokensFile, authenticate }: MountOptions): Redacted.Redacted | null => {
+const tokenOf = Effect.fnUntraced(function* ({ token, tokensFile, authenticate }: MountOptions) {
+  if (Config.isConfig(token))
+    return yield* readTokenConfig(token).pipe(Effect.catch((reason) => Effect.die(new TypeError(`token: ${reason}`))))
   const text = (Redacted.isRedacted(token) ? Redacted.value(token) : token)?.trim()
   if (text) return Redacted.make(text)
   if (tokensFile || authenticate) return null
   throw new TypeError("token is missing or empty; on your own server, the API needs token, tokensFile or authenticate")
-}
+})
 
 /** Warns if links in messages seem to miss the console. They are not corrected, because a proxy may add the prefix. */
 const checkLinks = Effect.fnUntraced(function* (prefix: string) {
@@ -106,7 +112,7 @@ export const mount = Effect.fnUntraced(function* (
 ): Effect.fn.Return<GraphqlHandlers, never, Services | Scope.Scope> {
   refuseUnknownOptions("GraphqlServer", options, KEYS)
   const prefix = prefixOf(options.path)
-  const token = tokenOf(options)
+  const token = yield* tokenOf(options)
   yield* checkLinks(prefix)
   const scope = yield* Scope.fork(yield* Effect.scope)
   const handlers = yield* Scope.provide(makeHandlers({ ...options, token }, { _tag: "Mounted", prefix }), scope)

@@ -218,6 +218,7 @@ export class FakeEngine {
           const start = after === null ? this.items.length : index + 1
           return Effect.succeed(Stream.filter(this.#follow(this.items, start), (item) => kinds.includes(item._tag)))
         }),
+      networksOf: () => Effect.succeed(new Set()),
       alerts: () => Effect.succeed({ items: [], hasNextPage: false, endCursor: null, totalCount: 0 }),
       checkpoints: (id) =>
         Stream.filter(this.#follow(this.checkpoints, 0), (view) => id === undefined || view.network === id),

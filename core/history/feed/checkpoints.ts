@@ -3,6 +3,7 @@ import { compareCursors } from "../../model/cursor.ts"
 import type { StorageError } from "../../storage/error.ts"
 import { Storage } from "../../storage/storage.ts"
 import type { CheckpointView } from "../../definitions/views.ts"
+import { type Confinement, visibleTo } from "./confinement.ts"
 import type { Announcements } from "./hub.ts"
 import { awaitSlice } from "./time-slices.ts"
 
@@ -12,6 +13,7 @@ type Views = readonly [CheckpointView, ...Array<CheckpointView>]
 export const checkpointPull = (
   announcements: Announcements,
   network: string | undefined,
+  confinement: Confinement | undefined,
 ): Effect.Effect<Views, StorageError, Storage> => {
   const last = new Map<string, CheckpointView>()
   let started = false
@@ -37,7 +39,7 @@ export const checkpointPull = (
     while (true) {
       yield* awaitSlice
       const changed = announcements.changed.next
-      const views = (started ? advanced() : yield* storedCheckpoints(network)).filter(isNews)
+      const views = visibleTo(confinement, started ? advanced() : yield* storedCheckpoints(network)).filter(isNews)
       started = true
       for (const view of views) last.set(view.network, view)
       const [first, ...rest] = views

@@ -4,11 +4,13 @@ import { backgroundJob } from "../../plugin/background-job.ts"
 import { firstFew, shortened } from "../../base/text.ts"
 import type { Catalog } from "../../definitions/catalog/catalog.ts"
 import { makeTrouble } from "../../plugin/trouble.ts"
+import type { Confinement } from "./confinement.ts"
 import type { FeedListener } from "./item.ts"
 
 interface Filter {
   readonly network?: string | undefined
   readonly monitor?: string | undefined
+  readonly confinement?: Confinement | undefined
 }
 
 interface Subscriber {
@@ -21,16 +23,22 @@ interface Subscriber {
 const quoted = (id: string): string => JSON.stringify(shortened(id, 128))
 
 /** Why no new item can pass a filter, or null if one can. */
-const problemOf = (catalog: Catalog, { network, monitor }: Filter): string | null => {
+const problemOf = (catalog: Catalog, { network, monitor, confinement }: Filter): string | null => {
   if (network !== undefined && !catalog.networks.has(network)) return `network ${quoted(network)} does not exist`
-  if (monitor === undefined) return null
+  if (monitor === undefined) {
+    const isBlind = confinement !== undefined && !confinement.monitors.values().some((id) => catalog.monitors.has(id))
+    return isBlind ? "none of the monitors that you may read exists" : null
+  }
   const watched = catalog.monitors.get(monitor)?.stored.definition.network
   if (watched === undefined) return `monitor ${quoted(monitor)} does not exist`
   if (network === undefined || network === watched) return null
   return `monitor ${quoted(monitor)} watches network ${quoted(watched)}, not ${quoted(network)}`
 }
 
-/** Returns a function that watches a filter until the scope closes. A problem is a warning to its subscriber, and a trouble. */
+/**
+ * Returns a function that watches a filter until the scope closes. A problem is a warning to its subscriber. It is also a
+ * trouble, unless the subscriber is confined, because that can be anyone.
+ */
 export const makeFilterWatch = Effect.fnUntraced(function* (catalog: Catalog, sync: Effect.Effect<void>) {
   const setTrouble = yield* makeTrouble()
   const subscribers = new Set<Subscriber>()
@@ -43,7 +51,7 @@ export const makeFilterWatch = Effect.fnUntraced(function* (catalog: Catalog, sy
       const message = `${problem}. The subscription stays open, but gets nothing new until that changes.`
       subscriber.listener.onWarning?.({ code: "NOT_FOUND", message })
     }
-    return problem
+    return subscriber.filter.confinement === undefined ? problem : null
   }
 
   const checkAll = Effect.sync(() => {
@@ -56,7 +64,7 @@ export const makeFilterWatch = Effect.fnUntraced(function* (catalog: Catalog, sy
   )
 
   return Effect.fnUntraced(function* (filter: Filter, listener: FeedListener) {
-    if (filter.network === undefined && filter.monitor === undefined) return
+    if ((filter.network ?? filter.monitor ?? filter.confinement) === undefined) return
     // Another server may just have created it.
     if (problemOf(catalog, filter) !== null) yield* sync
     const subscriber: Subscriber = { filter, listener, problem: null }

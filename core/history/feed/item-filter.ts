@@ -45,13 +45,14 @@ const mayHaveSeverity = (
 
 /** Makes the `ItemFilter` of a request. */
 export const itemFilter = (
-  { network, database, monitor, severity }: MatchFilter & TokenScope,
+  { network, database, confinement, monitor, severity }: MatchFilter & TokenScope,
   kinds: ItemFilter["kinds"],
   monitors: MonitorTable,
 ): ItemFilter => ({
   kinds,
   network,
   database,
+  confinement,
   ...(monitor !== undefined && { monitor }),
   ...(severity !== undefined && {
     selects: (itemNetwork, item) => mayHaveSeverity(monitors, severity, itemNetwork, item),
@@ -62,5 +63,6 @@ export const itemFilter = (
 export const wouldShow = (filter: ItemFilter, network: string, item: ItemOrTrim): boolean =>
   (filter.network === undefined || filter.network === network) &&
   (filter.monitor === undefined || filter.monitor === item.monitor) &&
+  (filter.confinement?.monitors.has(item.monitor) ?? true) &&
   filter.kinds.includes(item.kind) &&
   (filter.selects?.(network, item) ?? true)

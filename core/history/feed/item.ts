@@ -56,6 +56,8 @@ export interface FeedRequest {
    * The default is true. With false, such a network is read from its oldest retained item.
    */
   readonly strict?: boolean
+  /** @internal The only monitors that the reader may know of, with their networks. */
+  readonly confinedTo?: ReadonlyArray<string>
   /** @internal Marks the positions as this monitor's, and refuses a position that is marked as another's. */
   readonly positionsOf?: string
 }
@@ -105,6 +107,8 @@ export interface MatchesRequest extends MatchFilter {
   readonly after?: string | null
   /** Only matches before the item with this cursor. */
   readonly before?: string | null
+  /** @internal The only monitors that the reader may know of, with their networks. */
+  readonly confinedTo?: ReadonlyArray<string>
 }
 
 /** A stored match, and whether it has been retracted since. */

@@ -6,6 +6,7 @@ import type { Catalog } from "../../definitions/catalog/catalog.ts"
 import { type Conflict, InvalidPosition } from "../../definitions/error.ts"
 import { acknowledge, acknowledgementsOf, type AskedMatch } from "./acknowledge.ts"
 import { checkpointPull } from "./checkpoints.ts"
+import { Confinement, confinementOf, visibleTo } from "./confinement.ts"
 import { makeFilterWatch } from "./filter-watch.ts"
 import { firingMonitors, firingOf } from "./firing.ts"
 import { matchesPage } from "./matches-page.ts"
@@ -95,7 +96,7 @@ export const makeFeed = Effect.fnUntraced(function* (limits: FeedLimits, definit
 
   /** Where a subscription begins, or why it cannot. */
   const startOf = Effect.fnUntraced(function* ({ after = null, positionsOf }: FeedRequest, filter: ItemFilter) {
-    const states = yield* storage.feedStates(filter.network)
+    const states = visibleTo(filter.confinement, yield* storage.feedStates(filter.network))
     for (const { network, position } of states) announcements.shown(network, position)
     if (after === null || after === OLDEST) {
       const positions = markedFor(positionsOf, after === null ? newestOf(states) : oldestOf(states, filter))
@@ -120,8 +121,9 @@ export const makeFeed = Effect.fnUntraced(function* (limits: FeedLimits, definit
       ...(wanted.includes("MatchEmitted") ? (["match"] as const) : []),
       ...(wanted.includes("MatchRetracted") ? (["retracted"] as const) : []),
     ]
+    const confinement = confinementOf(request.confinedTo, catalog.monitors)
     const filter = {
-      ...itemFilter({ ...request, database: storage.databaseId }, kinds, catalog.monitors),
+      ...itemFilter({ ...request, database: storage.databaseId, confinement }, kinds, catalog.monitors),
       strict: request.strict !== false,
     }
     const accepted: Acceptance = {
@@ -144,19 +146,21 @@ export const makeFeed = Effect.fnUntraced(function* (limits: FeedLimits, definit
     )
   })
 
-  const checkpoints = (network?: string, listener: FeedListener = {}) =>
-    Stream.unwrap(
+  const checkpoints = (network?: string, listener: FeedListener & Pick<FeedRequest, "confinedTo"> = {}) => {
+    const confinement = confinementOf(listener.confinedTo, catalog.monitors)
+    return Stream.unwrap(
       Effect.acquireRelease(
         Effect.sync(() => {
           checkpointReaders++
-          return Stream.fromPull(Effect.succeed(withStorage(checkpointPull(announcements, network))))
+          return Stream.fromPull(Effect.succeed(withStorage(checkpointPull(announcements, network, confinement))))
         }),
         () =>
           Effect.sync(() => {
             checkpointReaders--
           }),
-      ).pipe(Effect.tap(watchFilter({ network }, listener))),
+      ).pipe(Effect.tap(watchFilter({ network, confinement }, listener))),
     )
+  }
 
   const retractedMatch = (item: MatchRetracted) =>
     Effect.map(
@@ -168,6 +172,8 @@ export const makeFeed = Effect.fnUntraced(function* (limits: FeedLimits, definit
     open,
     checkpoints,
     retractedMatch,
+    networksOf: (monitors: ReadonlyArray<string>) =>
+      Effect.sync(() => new Confinement(monitors, catalog.monitors).networks),
     matches: (request: MatchesRequest) =>
       withStorage(Effect.andThen(syncFor(request), withSubjects(matchesPage(request, catalog.monitors)))),
     history: (network?: string) => withStorage(matchHistory(network)),

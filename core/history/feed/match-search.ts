@@ -14,6 +14,7 @@ import { Effect } from "effect"
 import type { MonitorTable } from "../../definitions/catalog/monitor-table.ts"
 import { type MatchKey, type PositionRange, Storage } from "../../storage/storage.ts"
 import type { MatchFilter } from "./item.ts"
+import type { TokenScope } from "./position.ts"
 import { type SearchTerm, searchTermOf } from "./search-term.ts"
 import { type Subject, Subjects } from "./subjects.ts"
 import { awaitSlice } from "./time-slices.ts"
@@ -27,10 +28,12 @@ const MAX_PAYLOADS = 256
 /** Up to this many monitors are looked up by index at once, which costs less than a scan that may find nothing. */
 const FEW_MONITORS = 128
 
+type Filter = MatchFilter & Pick<TokenScope, "confinement">
+
 /** Reads one network's matches that pass a filter, from either end of a range. Call `seek` before each `take`. */
 export class MatchSearch {
   readonly network: string
-  readonly #filter: MatchFilter
+  readonly #filter: Filter
   readonly #monitors: MonitorTable
   readonly #term: SearchTerm | null
   #subject: Subject | null = null
@@ -49,7 +52,7 @@ export class MatchSearch {
    * Prepares a search of one range of a network's feed. Nothing is read until `seek`.
    * @param expected how many matches will probably be taken
    */
-  constructor(range: PositionRange, filter: MatchFilter, monitors: MonitorTable, expected: number) {
+  constructor(range: PositionRange, filter: Filter, monitors: MonitorTable, expected: number) {
     this.network = range.network
     this.#filter = filter
     this.#monitors = monitors
@@ -141,10 +144,11 @@ export class MatchSearch {
    * scans until that has cost as much as a lookup for each of its monitors.
    */
   #monitorsToAsk(): ReadonlyArray<string> | undefined {
-    const { monitor, severity, acknowledged } = this.#filter
+    const { monitor, severity, acknowledged, confinement } = this.#filter
     // Either the acknowledged matches or those of the monitors may be the few, so their indexes take turns.
     if (acknowledged === true && this.#steps % 2 === 0) return undefined
     if (monitor !== undefined) return [monitor]
+    if (confinement !== undefined && confinement.monitors.size <= FEW_MONITORS) return [...confinement.monitors]
     if (severity === undefined) return undefined
     const ids = Array.from(new Set(severity), (one) => this.#monitors.idsWith(this.network, one))
     const lookups = ids.reduce((sum, { length }) => sum + length, 0)
@@ -173,6 +177,7 @@ export class MatchSearch {
     const { includeRetracted, monitor = key.monitor, acknowledged = key.isAcknowledged } = this.#filter
     if (key.isRetracted && includeRetracted !== true) return false
     if (key.monitor !== monitor || key.isAcknowledged !== acknowledged) return false
+    if (this.#filter.confinement?.monitors.has(key.monitor) === false) return false
     return this.#isInPeriod(key) && this.#mayHaveSeverity(key)
   }
 

@@ -14,6 +14,7 @@ import { Effect } from "effect"
 import type { MonitorTable } from "../../definitions/catalog/monitor-table.ts"
 import { InvalidPosition } from "../../definitions/error.ts"
 import { type MatchKey, type MatchRow, Storage } from "../../storage/storage.ts"
+import { confinementOf, visibleTo } from "./confinement.ts"
 import type { MatchesRequest, MatchPage } from "./item.ts"
 import { MatchSearch } from "./match-search.ts"
 import { clampPage, MAX_PAGE, MAX_PAGE_SIZE, PageSize } from "./page-size.ts"
@@ -174,13 +175,14 @@ const lastPage = Effect.fnUntraced(function* (request: Request, monitors: Monito
 /** A page of the feed's matches. */
 export const matchesPage = Effect.fn("Feed.matches")(function* (given: MatchesRequest, monitors: MonitorTable) {
   const storage = yield* Storage
-  const request: Request = { ...given, database: storage.databaseId }
+  const confinement = confinementOf(given.confinedTo, monitors)
+  const request: Request = { ...given, database: storage.databaseId, confinement }
   const { network } = request
   const after = decodePosition(request.after ?? OLDEST, request)
   if (after instanceof InvalidPosition) return yield* after
   const before = request.before == null ? null : decodePosition(request.before, request)
   if (before instanceof InvalidPosition) return yield* before
-  const ends = yield* storage.feedEnds(network)
+  const ends = visibleTo(confinement, yield* storage.feedEnds(network))
   const ahead = aheadOf(after.positions, ends) ?? (before && aheadOf(before.positions, ends))
   if (ahead !== null) return yield* ahead
   // A restore renumbers the feed, so that nothing would come before an older cursor.
@@ -198,7 +200,7 @@ export const matchesPage = Effect.fn("Feed.matches")(function* (given: MatchesRe
     const filter = { ...itemFilter(request, kinds, monitors), strict: true }
     const positions = withWaiversOfPaging(after)
     const owed = new Map(ends.map(({ network: id }) => [id, owedAfter(positions, filter, id)!]))
-    const stale = staleness(positions, filter, yield* storage.feedStates(network, owed))
+    const stale = staleness(positions, filter, visibleTo(confinement, yield* storage.feedStates(network, owed)))
     if (stale !== null) return yield* stale
   }
   return page

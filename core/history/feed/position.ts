@@ -23,6 +23,7 @@ import { Struct } from "effect"
 import type { FeedEnd } from "../../storage/feed-item.ts"
 import { InvalidPosition } from "../../definitions/error.ts"
 import { isMark } from "./across-restore.ts"
+import type { Confinement } from "./confinement.ts"
 
 /** The last position read in each network. An absent network is read from its oldest item. */
 export type Positions = ReadonlyMap<string, number>
@@ -48,6 +49,8 @@ export interface TokenScope {
   readonly network?: string | undefined
   /** The database's id. A token from before 0.4.0 lacks it, and is valid for any database. */
   readonly database?: number | undefined
+  /** Set if the reader may know of only some networks. */
+  readonly confinement?: Confinement | undefined
 }
 
 const VERSION = 1
@@ -92,7 +95,10 @@ export const encodePosition = (
 }
 
 /** Reads a token for a request, or says why it cannot be used. */
-export const decodePosition = (text: string, { network, database }: TokenScope): Token | InvalidPosition => {
+export const decodePosition = (
+  text: string,
+  { network, database, confinement }: TokenScope,
+): Token | InvalidPosition => {
   if (text === OLDEST) return { positions: new Map(), bound: null }
 
   const parts = parseParts(text)
@@ -104,8 +110,23 @@ export const decodePosition = (text: string, { network, database }: TokenScope):
   if (token.database !== undefined && token.database !== database) return fromOtherDatabase()
 
   const requestedNetwork = network ?? null
+  if (token.network !== null && confinement?.networks.has(token.network) === false) return forHiddenNetwork()
   if (token.network !== requestedNetwork) return forOtherNetwork(token.network, requestedNetwork)
-  return Struct.omit(token, ["network"])
+  const decoded = Struct.omit(token, ["network"])
+  return confinement === undefined ? decoded : onlyIn(confinement.networks, decoded)
+}
+
+/** The network that a name among the positions belongs to. Notes about a network are named "@@id" or "@id …". */
+const networkIn = (name: string): string => name.replace(/^@@?/, "").split(" ", 1)[0]!
+
+/**
+ * A token without its other networks. A reader can write any token, and would otherwise learn from the answer whether a
+ * network exists.
+ */
+const onlyIn = (networks: ReadonlySet<string>, token: Token): Token => {
+  const narrowed = (positions: Positions) =>
+    new Map(positions.entries().filter(([name]) => networks.has(networkIn(name))))
+  return { ...token, positions: narrowed(token.positions), bound: token.bound && narrowed(token.bound) }
 }
 
 const notAPosition = () =>
@@ -122,6 +143,9 @@ const fromOtherDatabase = () =>
       "this position comes from another database: check the server's address and its database. If that was replaced, " +
       'read again from "0" (the oldest kept), and skip the matches whose ids you already have',
   })
+
+const forHiddenNetwork = () =>
+  new InvalidPosition({ reason: `this position was made for a network that you may not read: ${START_AGAIN}` })
 
 const forOtherNetwork = (ofToken: string | null, ofRequest: string | null) =>
   new InvalidPosition({

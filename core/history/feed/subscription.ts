@@ -17,6 +17,7 @@ import type { StorageError } from "../../storage/error.ts"
 import { generationsOf } from "../../storage/generation.ts"
 import { Storage } from "../../storage/storage.ts"
 import type { StalePosition } from "../../definitions/error.ts"
+import { visibleTo } from "./confinement.ts"
 import type { FeedItem } from "./item.ts"
 import type { LiveLog } from "./live-log.ts"
 import type { FeedState, StoredFeedItem } from "../../storage/feed-item.ts"
@@ -67,6 +68,8 @@ export class Subscription {
   #lastNetwork = ""
   /** The restored networks that the positions were last checked against. */
   #restored: ReadonlyArray<FeedState> | null = null
+  /** The networks of a confined subscriber, as they were when it last pulled. */
+  #networks: ReadonlySet<string> | undefined
   readonly #checkpointsAfter: number | null
   readonly #checkpointsSeen = new Map<string, number>()
 
@@ -85,6 +88,7 @@ export class Subscription {
   readonly pull: Effect.Effect<NonEmptyReadonlyArray<FeedItem>, StalePosition | StorageError> = Effect.gen(
     { self: this },
     function* () {
+      const { confinement } = this.#filter
       while (true) {
         const news = this.#news
         if (this.#next === this.#log.end) yield* news
@@ -92,10 +96,11 @@ export class Subscription {
         this.#news = (this.#checkpointsAfter === null ? this.#log.grown : this.#log.changed).next
         if (this.#restored !== this.#log.restored) {
           this.#restored = this.#log.restored
-          const stale = stalenessWithResets(this.#positions, this.#filter, this.#restored)
+          const stale = stalenessWithResets(this.#positions, this.#filter, visibleTo(confinement, this.#restored))
           if (stale !== null) return yield* stale
         }
         if (this.#filter.selects !== undefined) yield* this.#shared.loadRevisions
+        if (confinement !== undefined) this.#followNetworks(confinement.networks)
         this.#join()
         const items =
           this.#next === null ? yield* this.#shared.withStorage(this.#pageFromStorage()) : this.#takeFromLog(this.#next)
@@ -106,7 +111,15 @@ export class Subscription {
   )
 
   #concerns(network: string): boolean {
+    if (this.#networks?.has(network) === false) return false
     return this.#filter.network === undefined || this.#filter.network === network
+  }
+
+  /** Leaves the live log when a monitor brings a new network, because it has passed over that network's items there. */
+  #followNetworks(networks: ReadonlySet<string>): void {
+    if (networks.size === this.#networks?.size) return
+    this.#networks = new Set(networks)
+    this.#next = null
   }
 
   /** Switches to the live log if there is no gap before it, and otherwise to storage. */

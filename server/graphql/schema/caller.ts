@@ -4,7 +4,8 @@ import { builder } from "../builder.ts"
 const ScopeType = builder.enumType("Scope", {
   description: "What a caller may do. Each scope includes those below it, and a missing one is FORBIDDEN.",
   values: {
-    READ: { value: "read", description: "Query, subscribe and read metrics." },
+    SUBSCRIBE: { value: "subscribe", description: "Only the matches of some monitors, as for a public web page." },
+    READ: { value: "read", description: "Query and subscribe to everything, and read metrics." },
     OPERATE: { value: "operate", description: "Also pause, replay, silence, change lists and try monitors." },
     ADMIN: { value: "admin", description: "Everything, such as defining resources." },
   } as const,

@@ -1,4 +1,5 @@
 import { Effect, Stream } from "effect"
+import { GraphQLError } from "graphql"
 import type { Severity } from "../../../core/model/message.ts"
 import {
   type CheckpointAdvanced,
@@ -8,6 +9,7 @@ import {
   type MatchRetracted,
 } from "../../../core/services/feed.ts"
 import { Resources } from "../../../core/services/resources.ts"
+import { hasScope, monitorsOf } from "../../access/caller.ts"
 import { builder, type GraphqlContext } from "../builder.ts"
 import { defined } from "../input.ts"
 import { NOT_SHARED } from "../projection.ts"
@@ -95,6 +97,24 @@ const AFTER =
 const isMatchEmitted = (item: FeedItem): item is MatchEmitted => item._tag === "MatchEmitted"
 const isMatchRetracted = (item: FeedItem): item is MatchRetracted => item._tag === "MatchRetracted"
 
+/** The most subscriptions that a token with the scope `subscribe` may have open on one server. */
+const MAX_SUBSCRIPTIONS = 10_000
+
+const tooMany = () =>
+  new GraphQLError(`The token has ${MAX_SUBSCRIPTIONS} open subscriptions, which is the limit. Try again later.`, {
+    extensions: { code: "UNAVAILABLE" },
+  })
+
+/** Counts a stream among the subscriptions of a public token while it runs, and fails it if those are too many. */
+const withinLimit = <A, E>(
+  { caller, countSubscription }: GraphqlContext,
+  stream: Stream.Stream<A, E>,
+): Stream.Stream<A, E | GraphQLError> => {
+  if (hasScope(caller, "read")) return stream
+  const admit = Effect.filterOrFail(countSubscription, (count) => count <= MAX_SUBSCRIPTIONS, tooMany)
+  return Stream.unwrap(Effect.as(admit, stream))
+}
+
 /**
  * Subscribes to the feed. Subscribers share results, so a field below such a subscription must be synchronous and
  * depend only on the item, or be `NOT_SHARED`.
@@ -102,10 +122,13 @@ const isMatchRetracted = (item: FeedItem): item is MatchRetracted => item._tag =
 const subscribeToFeed = async <A extends SharedEvent>(
   context: GraphqlContext,
   open: Parameters<typeof subscribe<A>>[1],
-): Promise<AsyncIterable<A>> => (context.subscription.items = await subscribe(context, open))
+): Promise<AsyncIterable<A>> => {
+  const limited = Effect.map(open, (stream) => withinLimit(context, stream))
+  return (context.subscription.items = await subscribe(context, limited))
+}
 
 const openFeed = (
-  { subscription: { transport } }: GraphqlContext,
+  { caller, subscription: { transport } }: GraphqlContext,
   {
     network,
     monitor,
@@ -118,7 +141,7 @@ const openFeed = (
   },
   kinds: ReadonlyArray<FeedItem["_tag"]>,
 ) => {
-  const filter = defined({ network, monitor, strict, severity: severities(severity) })
+  const filter = defined({ network, monitor, strict, severity: severities(severity), confinedTo: monitorsOf(caller) })
   return Feed.use((feed) => feed.open({ ...filter, kinds, after: transport?.resumeAfter ?? after ?? null }, transport))
 }
 
@@ -157,11 +180,13 @@ builder.subscriptionFields((t) => {
       type: CheckpointType,
       description: "Each network's current checkpoint, then every advance. Coalesced for a slow reader.",
       args: { network: t.arg.id({ required: false, description: "Only the checkpoint of this network." }) },
-      subscribe: (_, { network }, context) =>
-        subscribeToFeed(
+      subscribe: (_, { network }, context) => {
+        const options = { ...context.subscription.transport, ...defined({ confinedTo: monitorsOf(context.caller) }) }
+        return subscribeToFeed(
           context,
-          Feed.useSync((feed) => feed.checkpoints(network ?? undefined, context.subscription.transport)),
-        ),
+          Feed.useSync((feed) => feed.checkpoints(network ?? undefined, options)),
+        )
+      },
       resolve: (checkpoint) => checkpoint,
     }),
     feed: t.field({

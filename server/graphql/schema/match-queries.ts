@@ -8,6 +8,7 @@ import {
   type MatchPage,
 } from "../../../core/services/feed.ts"
 import type { MatchDelivery } from "../../../core/storage/storage.ts"
+import { monitorsOf } from "../../access/caller.ts"
 import { batchedDetail } from "../batches.ts"
 import { builder, type GraphqlContext } from "../builder.ts"
 import { defined, pageSize } from "../input.ts"
@@ -137,7 +138,7 @@ builder.queryFields((t) => {
       resolve: (_, { first, last, after, before, acknowledged, ...filter }, context) => {
         const request = {
           ...filterOf(filter),
-          ...defined({ before, acknowledged }),
+          ...defined({ before, acknowledged, confinedTo: monitorsOf(context.caller) }),
           ...(last == null ? { first: pageSize(first) } : { last: pageSize(last, "last") }),
           after: after ?? null,
         }

@@ -31,7 +31,13 @@ export const startConsole = Effect.fnUntraced(
     })
     const folder = yield* temporaryFolder
     const tokensFile = join(folder, "tokens.json")
-    yield* writeFiles(folder, { "tokens.json": SCOPES.map((scope) => ({ name: scope, scope, token: tokenOf(scope) })) })
+    const entries = SCOPES.map((scope) => ({
+      name: scope,
+      scope,
+      token: tokenOf(scope),
+      ...(scope === "subscribe" && { monitors: [] }),
+    }))
+    yield* writeFiles(folder, { "tokens.json": entries })
     const server = yield* GraphqlServer.layer({
       host: "127.0.0.1",
       port: 0,

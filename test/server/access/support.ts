@@ -25,10 +25,16 @@ export const serve = (options: Partial<GraphqlServerOptions>) =>
     Effect.map((built) => Context.get(built, GraphqlServer).url),
   )
 
-/** A server with one token for each scope: `read-token` and so on. */
+/** A server with one token for each scope: `read-token` and so on. `subscribe-token` has the monitor "x". */
 export const serveScopes = Effect.gen(function* () {
   const tokensFile = `${yield* temporaryFolder}/tokens.json`
-  writeFileSync(tokensFile, JSON.stringify(SCOPES.map((scope) => ({ name: scope, scope, token: `${scope}-token` }))))
+  const entries = SCOPES.map((scope) => ({
+    name: scope,
+    scope,
+    token: `${scope}-token`,
+    ...(scope === "subscribe" && { monitors: ["x"] }),
+  }))
+  writeFileSync(tokensFile, JSON.stringify(entries))
   return yield* serve({ tokensFile })
 })
 

@@ -4,7 +4,7 @@ import { request } from "node:http"
 import { join } from "node:path"
 import * as NodeFileSystem from "@effect/platform-node/NodeFileSystem"
 import { assert, describe, it } from "@effect/vitest"
-import { ConfigProvider, Effect, Layer, Logger, Metric, Redacted } from "effect"
+import { Config, ConfigProvider, Effect, Layer, Logger, Metric, Redacted } from "effect"
 import { TestClock } from "effect/testing"
 import { WebSocket } from "ws"
 import type { Caller } from "../../../server/access/caller.ts"
@@ -78,6 +78,22 @@ const startWithFile = Effect.fnUntraced(function* (text: string) {
 })
 
 describe("a server with a tokens file", () => {
+  it.effect("ends the subscriptions of a token that loses a monitor, and not of one that gains one", () =>
+    Effect.gen(function* () {
+      const page = (name: string, monitors: string) => entry(name, `subscribe, monitors: [${monitors}]`)
+      const server = yield* startWithFile(
+        page("less", "a, b") + page("none", "a") + page("more", "a") + page("up", "a") + entry("down", "read"),
+      )
+      yield* Effect.forEach(["less", "none", "more", "up", "down"], (name) => server.subscribe(`${name}-s3cret`))
+      yield* server.write(
+        page("less", "a, c") + page("none", "") + page("more", "b, a") + entry("up", "read") + page("down", "a"),
+      )
+      yield* twoSeconds
+      yield* server.haveEnded("less-s3cret", "none-s3cret", "down-s3cret")
+      yield* waitUntil("their streams stop", () => server.engine.running === 6)
+    }),
+  )
+
   it.effect("ends the subscriptions of a removed or lowered token within two seconds, and no others", () =>
     Effect.gen(function* () {
       const server = yield* startWithFile(entry("gone", "read") + entry("down", "admin") + entry("up", "read"))
@@ -217,6 +233,18 @@ describe("a server with a tokens file", () => {
 })
 
 describe("a program's authenticate", () => {
+  it.effect("must return monitors for the scope subscribe, and for no other", () =>
+    Effect.gen(function* () {
+      const callers: Record<string, Caller> = {
+        page: { name: "page", scope: "subscribe", monitors: ["sales"] },
+        without: { name: "page", scope: "subscribe" },
+        read: { name: "page", scope: "read", monitors: ["sales"] },
+      }
+      const { scopes } = yield* start({ authenticate: async (token) => callers[Redacted.value(token)]! })
+      assert.deepStrictEqual(yield* scopes(...Object.keys(callers)), ["SUBSCRIBE", "UNAVAILABLE", "UNAVAILABLE"])
+    }),
+  )
+
   it.effect.each([
     [null, "UNAUTHENTICATED"],
     [{ name: "ann", scope: "read" }, "FORBIDDEN"],
@@ -264,6 +292,24 @@ describe("a program's authenticate", () => {
   )
 })
 
+describe("an admin token that is a Config", () => {
+  const withVariables = (env: Record<string, string>) =>
+    Effect.provide(ConfigProvider.layer(ConfigProvider.fromEnv({ env, preserveEmptyStrings: true })))
+
+  it.effect("is read at the start, which fails if it is unset or empty", () =>
+    Effect.gen(function* () {
+      for (const token of [Config.Redacted("ADMIN"), Config.String("ADMIN")]) {
+        const { scopes } = yield* start({ token }).pipe(withVariables({ ADMIN: "root" }))
+        assert.deepStrictEqual(yield* scopes("root", "other"), ["ADMIN", "UNAUTHENTICATED"])
+        const unset = yield* Effect.flip(start({ token }).pipe(withVariables({})))
+        assert.include(unset.message, "ADMIN is not set")
+        const empty = yield* Effect.flip(start({ token }).pipe(withVariables({ ADMIN: " " })))
+        assert.include(empty.message, "empty")
+      }
+    }),
+  )
+})
+
 const environmentOf = (variables: Record<string, string>) =>
   Effect.provide(readEnvironment(), [
     ConfigProvider.layer(ConfigProvider.fromEnv({ env: variables, preserveEmptyStrings: true })),
@@ -290,7 +336,10 @@ describe("a tokens file", () => {
   it.effect.each([
     ["tokens: [s3cret]", "expected a list"],
     ["- s3cret", "entry 1: expected { name, scope, token } (line 1, column 3)"],
-    ["- { name: a, scope: s3cret, token: t }", "scope must be read, operate or admin"],
+    ["- { name: a, scope: s3cret, token: t }", "scope must be subscribe, read, operate or admin"],
+    ["- { name: a, scope: subscribe, token: s3cret }", "the scope subscribe needs monitors"],
+    ["- { name: a, scope: subscribe, monitors: s3cret, token: t }", "the scope subscribe needs monitors"],
+    ["- { name: a, scope: read, monitors: [s3cret], token: t }", "the scope read reads every monitor"],
     ["- { name: a, scope: read }", "give either token or sha256"],
     ["- { name: a, scope: read, token:s3cret }", "the only keys are"],
     ['- { name: a, scope: read, token: "" }', "token must be printable"],
@@ -347,6 +396,17 @@ describe("a tokens file", () => {
       assert.deepStrictEqual([...(yield* readTokens(file))], [[sha256(token), { name: "ci", scope: "operate" }]])
       const again = yield* run("token", "new", "ci", "--scope", "read")
       assert.deepStrictEqual([again.code, again.stdout], [1, ""])
+      const page = yield* run("token", "new", "page", "--scope", "subscribe", "--monitor", "a", "--monitor", "b")
+      writeFileSync(file, page.stdout)
+      assert.deepStrictEqual(
+        [...(yield* readTokens(file)).values()],
+        [{ name: "page", scope: "subscribe", monitors: ["a", "b"] }],
+      )
+      for (const flags of ["--scope subscribe", "--scope read --monitor a"]) {
+        const { code, stdout, stderr } = yield* run("token", "new", "other", ...flags.split(" "))
+        assert.deepStrictEqual([code, stdout], [1, ""])
+        assert.include(stderr, "--monitor")
+      }
       writeFileSync(file, made.stdout + entry("bob", "boss"))
       const checked = yield* run("check")
       assert.strictEqual(checked.code, 1)

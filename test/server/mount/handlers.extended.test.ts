@@ -1,4 +1,4 @@
-import { Effect, Layer, Logger, Redacted } from "effect"
+import { Config, Effect, Layer, Logger, Redacted } from "effect"
 import { HttpRouter } from "effect/http"
 import { assert, expect, it } from "vitest"
 import { GraphqlServer } from "../../../server/index.ts"
@@ -11,6 +11,20 @@ it("refuses to serve without credentials, or under a path that is not plain", as
     await expect(GraphqlServer.handlers(runtime, { path: PATH, token })).rejects.toThrow(/token is missing/)
   for (const path of ["", "/", "ops", "/ops//bw", "/ops/*", "/:tenant", "/ops/..", "/a b", undefined as never])
     await expect(GraphqlServer.handlers(runtime, { path, token: TOKEN })).rejects.toThrow(/^path is/)
+})
+
+it("reads a token that is a Config, and hides the health checks from the scope subscribe", async () => {
+  const { runtime } = await startScripted()
+  const unset = Config.String("UNSET_TOKEN")
+  const authenticate = async () => ({ name: "page", scope: "subscribe" as const, monitors: [] })
+  const options = { path: PATH, authenticate }
+  await expect(GraphqlServer.handlers(runtime, { ...options, token: unset })).rejects.toThrow(/UNSET_TOKEN is not set/)
+  const plane = await GraphqlServer.handlers(runtime, { ...options, token: Config.withDefault(unset, TOKEN) })
+  const origin = await runtime.run(listen(plane.handle))
+  const health = async (headers: Record<string, string>) =>
+    (await fetch(`${origin}${PATH}/healthz`, { headers })).status
+  assert.strictEqual(await health(HEADERS), 200)
+  assert.strictEqual(await health({ authorization: "Bearer page" }), 403)
 })
 
 it("close lets a request finish, refuses later ones, and may follow the runtime's stop", async () => {

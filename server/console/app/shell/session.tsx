@@ -58,7 +58,7 @@ const SignIn = ({ isChecking, onToken }: { readonly isChecking: boolean; readonl
           isRequired
           value={token}
           onChange={(value) => (setText(value), setEdited(true))}
-          description="The server's API token, or one of its named tokens."
+          description="The server's API token, or a named token with at least the scope read."
           error={hasToken() && !isEdited && !isChecking ? "The server does not accept this token." : undefined}
         />
         <Checkbox isSelected={isRemembered} onChange={setRemembered}>
@@ -84,7 +84,8 @@ export const Session = ({ children }: { readonly children: ReactNode }) => {
     queryKey: CALLER,
     queryFn: () =>
       request(ME, {}, AbortSignal.timeout(CHECK_MS)).then(
-        ({ me }) => me,
+        // A token with the scope subscribe can read none of the pages.
+        ({ me }) => (me.scope === "SUBSCRIBE" ? null : me),
         (error) => (error.code === "UNAUTHENTICATED" ? null : Promise.reject(error)),
       ),
     refetchInterval: ({ state }) => state.data !== null && (state.status === "error" ? 2_000 : CHECK_MS),
