@@ -1,17 +1,13 @@
 import { OptimisticLockError } from "@mikro-orm/core"
 import { errorText } from "../../base/error-text.ts"
 import { codeOf, hasCode, isLock, SQLITE_TRANSIENT, StorageError } from "../../storage/error.ts"
+import { isPassing, queryFailed } from "../../storage/postgres/error.ts"
 import { type Failure, StoreFailed } from "./error.ts"
 import { RUNTIME } from "./name.ts"
 
 const duplicateKeys = new Set(["23505", "SQLITE_CONSTRAINT_UNIQUE", "SQLITE_CONSTRAINT_PRIMARYKEY"])
 // The numbers stand for serialization failures, deadlocks and lock timeouts.
 const conflicts = new Set(["40001", "40P01", "55P03", ...duplicateKeys])
-// The numbers are those of a PostgreSQL server that is unavailable, shutting down or out of connections.
-const transient = [...SQLITE_TRANSIENT, "53", "57", "58"]
-const lost = ["08", "25P03", "25P04", "ECONN", "EPIPE", "ETIMEDOUT", "EHOSTUNREACH", "ENETUNREACH", "ENOTFOUND", "EAI_"]
-// The driver has no codes for these.
-const lostMessage = /^(Connection terminated|Client (has encountered|was closed)|timeout expired|Cannot use a pool)/
 
 export const isDuplicateKey = (cause: unknown): boolean => duplicateKeys.has(codeOf(cause))
 
@@ -19,8 +15,7 @@ const failureOf = (cause: unknown): Failure => {
   if (cause instanceof OptimisticLockError) return "conflict"
   if (conflicts.has(codeOf(cause))) return "conflict"
   if (isLock(cause)) return "locked"
-  if (hasCode(cause, transient) || hasCode(cause, lost)) return "away"
-  return cause instanceof Error && lostMessage.test(cause.message) ? "away" : "refused"
+  return hasCode(cause, SQLITE_TRANSIENT) || isPassing(queryFailed(cause)) ? "away" : "refused"
 }
 
 /** Wraps a thrown error, with a one-line reason. */

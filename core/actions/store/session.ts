@@ -1,4 +1,5 @@
 import type { EntityManager, MikroORM } from "@mikro-orm/core"
+import { asOwnTransaction } from "../../storage/postgres/shared-session.ts"
 
 export type Database = "sqlite" | "postgres"
 
@@ -102,8 +103,6 @@ const sessionOn = (
   }
 }
 
-const connectionOf = (em: EntityManager): SqlConnection => em.getConnection() as unknown as SqlConnection
-
 const outside = (connection: SqlConnection, database: Database): Session =>
   sessionOn(database, undefined, async (query) => {
     await connection.ensureConnection()
@@ -114,13 +113,15 @@ const inside = (database: Database, on: Transaction): Session =>
   sessionOn(database, on, (query) => on.executeQuery(query))
 
 export const sessionsOf = (orm: MikroORM, database: Database, { hasDurableSessions = false } = {}): Sessions => {
-  const connection = connectionOf(orm.em)
+  // During a run, `orm.em` refuses to give its connection.
+  const connection = orm.driver.getConnection() as unknown as SqlConnection
   // Not MikroORM's own transactions: after a COMMIT or ROLLBACK that fails, they never let go of the connection.
   const begin: Sessions["begin"] = async (work) => {
     await connection.ensureConnection()
     const transaction = connection.getClient().transaction()
-    const builder = database === "postgres" ? transaction.setIsolationLevel("read committed") : transaction
-    return builder.execute((on) => work(inside(database, on)))
+    const run = (on: Transaction) => work(inside(database, on))
+    if (database === "sqlite") return transaction.execute(run)
+    return asOwnTransaction(() => transaction.setIsolationLevel("read committed").execute(run))
   }
   return {
     any: outside(connection, database),

@@ -6,6 +6,7 @@ import { SqlError, UnknownError } from "effect/sql/SqlError"
 import { defaultEscape, makeCompiler } from "effect/sql/Statement"
 import type { StorageError } from "../error.ts"
 import type { SqlSession } from "../operations/cluster.ts"
+import { onReadOnly } from "../postgres/broken-clients.ts"
 import { classify, queryFailed } from "../postgres/error.ts"
 import type { NativePool, NativeQuery, NativeResult, Value } from "../postgres/native.ts"
 import { ONLY_OWN_SCHEMA } from "../postgres/schema.ts"
@@ -39,10 +40,12 @@ export const openSession = Effect.fnUntraced(function* (
     Effect.sync(() => new pool.Client(clientOptions("rows"))),
     (made) => Effect.sync(() => void made.end()),
   )
-  client.on("error", (error) => Deferred.doneUnsafe(lost, Effect.fail(failed(error))))
+  const lose = (error: unknown) => Deferred.doneUnsafe(lost, Effect.fail(failed(error)))
+  client.on("error", lose)
   yield* Effect.tryPromise({
     try: async () => {
       await client.connect()
+      onReadOnly(client, lose)
       await startSession(client)
       await client.query({ text: `${SETTINGS}; ${ONLY_OWN_SCHEMA}` })
     },

@@ -38,11 +38,35 @@ export const queryFailed = (cause: unknown): QueryFailed => {
 const isSqlState = (code: string): boolean => /^[0-9A-Z]{5}$/.test(code) && /\d/.test(code)
 const isOneOf = (code: string, prefixes: ReadonlyArray<string>): boolean => prefixes.some((p) => code.startsWith(p))
 
+export const READ_ONLY = "25006"
+
 // Connection exceptions; server shutdown, crash or start-up; session and transaction timeouts.
 const losses = ["0800", "57P01", "57P02", "57P03", "57P05", "25P03", "25P04"]
-// Also transient: no disk space, memory or connections; a lock timeout; a cancelled statement; a standby that is not
-// promoted yet; a transaction conflict; an I/O error.
-const transient = [...losses, "53", "55P03", "57014", "25006", "40", "58030"]
+
+/** The beginnings of the codes of all errors that may pass by themselves, for storage and for event stores alike. */
+const PASSING = [
+  ...losses,
+  // PgBouncer reports its own failures as 08P01.
+  "08",
+  // No disk space, memory or connections; a cancelled statement or another intervention; an I/O error.
+  "53",
+  "57",
+  "58",
+  // A transaction conflict; a lock timeout.
+  "40",
+  "55P03",
+  // A standby that is not promoted yet, or an old primary.
+  READ_ONLY,
+  // The network.
+  "ECONN",
+  "EPIPE",
+  "ETIMEDOUT",
+  "EHOSTUNREACH",
+  "ENETUNREACH",
+  "ENOTFOUND",
+  "EAI_",
+]
+
 // The driver has no codes for these.
 const driverLoss =
   /^(Connection terminated|Client (has encountered|was closed)|timeout exceeded|timeout expired|Cannot use a pool)/
@@ -55,10 +79,14 @@ export class Silence extends Error {
   readonly isSilence = true
 }
 
-const isLoss = ({ code, reason, cause }: QueryFailed): boolean =>
-  isSqlState(code)
-    ? isOneOf(code, losses)
-    : code !== "" || Predicate.hasProperty(cause, "isSilence") || driverLoss.test(reason)
+const isDriverLoss = ({ reason, cause }: QueryFailed): boolean =>
+  Predicate.hasProperty(cause, "isSilence") || driverLoss.test(reason)
+
+const isLoss = (failed: QueryFailed): boolean =>
+  isSqlState(failed.code) ? isOneOf(failed.code, losses) : failed.code !== "" || isDriverLoss(failed)
+
+/** Whether PostgreSQL or its driver reports a failure that may pass by itself. */
+export const isPassing = (failed: QueryFailed): boolean => isOneOf(failed.code, PASSING) || isDriverLoss(failed)
 
 export const SERIALIZATION_FAILURE = "40001"
 const DEADLOCK_DETECTED = "40P01"
@@ -71,6 +99,6 @@ export const classify = (operation: string, failed: QueryFailed): StorageError =
   new StorageError({
     operation,
     reason: failed.reason,
-    retryable: failed.lost || isOneOf(failed.code, transient),
+    retryable: failed.lost || isPassing(failed),
     cause: failed.cause,
   })

@@ -24,7 +24,10 @@ export interface NativeResult {
 
 /** The part of the driver's connections that is used. */
 export interface NativeClient {
-  readonly connection: { readonly stream: Socket }
+  readonly connection: {
+    readonly stream: Socket
+    on(event: "errorMessage", listener: (error: { readonly code?: string }) => void): unknown
+  }
   /** Returns one result per statement when there are several. */
   query(query: NativeQuery): Promise<NativeResult | ReadonlyArray<NativeResult>>
   on(event: "error" | "end", listener: (error?: Error) => void): unknown
@@ -34,6 +37,7 @@ export interface NativeClient {
 export interface PooledClient extends NativeClient {
   /** Returns the connection to the pool, or closes it. */
   release(destroy?: boolean): void
+  end(): Promise<void>
 }
 
 /** A connection outside the pool. */

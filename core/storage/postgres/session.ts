@@ -3,6 +3,7 @@ import type { NativeClient } from "./native.ts"
 import { prepareMarked } from "./prepared.ts"
 import { Silence } from "./error.ts"
 import { MARK_SESSION } from "./schema.ts"
+import { limitOwnTransactions, watchForSilence } from "./shared-session.ts"
 
 /** The purpose of a connection: long migrations, the runtime's short statements, or a program's own statements. */
 export type ClientUse = "migrations" | "rows" | "program"
@@ -32,27 +33,31 @@ const planner = [
   "SET jit = off",
 ].join("; ")
 
-export const SETTINGS = [
+const LIMITS = [
   // A frozen or dead process must not keep its network's row locked.
-  `SET idle_in_transaction_session_timeout = ${SILENCE_MS}`,
-  `SET lock_timeout = ${LOCK_MS}`,
-  // A commit must be on disk, whatever the server's default is.
-  "SELECT set_config('synchronous_commit', 'on', false) WHERE current_setting('synchronous_commit') = 'off'",
-].join("; ")
+  `idle_in_transaction_session_timeout = ${SILENCE_MS}`,
+  `lock_timeout = ${LOCK_MS}`,
+]
 
-const prepare = async (client: NativeClient, text: string): Promise<void> => {
-  const { stream } = client.connection
-  stream.setTimeout(SILENCE_MS, () => stream.destroy(new Silence("no answer for 10 s")))
-  await client.query({ text: `${text}; ${MARK_SESSION}` })
-}
+/** A commit must be on disk, whatever the server's default is. */
+const DURABLE =
+  "SELECT set_config('synchronous_commit', 'on', false) WHERE current_setting('synchronous_commit') = 'off'"
+
+export const SETTINGS = [...LIMITS.map((limit) => `SET ${limit}`), DURABLE].join("; ")
 
 /** Configures a connection for the runtime's statements. */
-export const startSession = (client: NativeClient): Promise<void> => prepare(client, `${planner}; ${SETTINGS}`)
+export const startSession = async (client: NativeClient): Promise<void> => {
+  const { stream } = client.connection
+  stream.setTimeout(SILENCE_MS, () => stream.destroy(new Silence("no answer for 10 s")))
+  await client.query({ text: `${planner}; ${SETTINGS}; ${MARK_SESSION}` })
+}
 
-/** Prepares a connection for a program, whose statements are planned as usual. */
-const startProgramSession = (client: NativeClient): Promise<void> => {
+/** Prepares a connection for a program, whose statements are planned as usual and may take any time. */
+const startProgramSession = async (client: NativeClient): Promise<void> => {
   prepareMarked(client)
-  return prepare(client, SETTINGS)
+  limitOwnTransactions(client, LIMITS)
+  await watchForSilence(client, SILENCE_MS, probeOptions)
+  await client.query({ text: `${DURABLE}; ${MARK_SESSION}` })
 }
 
 const start: Readonly<Record<ClientUse, OnConnect>> = {
