@@ -26,6 +26,7 @@ const CLIENT: OptionKeys<DatabaseClient> = {
   schemaTool: false,
   neverFallsBack: false,
   flushRun: false,
+  manager: false,
   findLeavingModel: false,
 }
 

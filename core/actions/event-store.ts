@@ -9,9 +9,9 @@ import { isForeign } from "../storage/backup/tables.ts"
 import type { StorageError } from "../storage/error.ts"
 import type { DatabaseUnusable } from "../storage/open-error.ts"
 import type { OrmOptions } from "../storage/orm.ts"
+import { watchPoolOf } from "../storage/postgres/broken-clients.ts"
 import { Storage } from "../storage/storage.ts"
 import { DefinitionInvalid, nameProblems, refuseInvalid } from "./error.ts"
-import { whenConnectionIsFree } from "./store/callers-transaction.ts"
 import type { EventTablesError } from "./store/error.ts"
 import { hidesStoreTables, hideTables, RUNTIME_TABLES, STORE_TABLES } from "./store/hide-tables.ts"
 import { RUNTIME } from "./store/name.ts"
@@ -46,16 +46,6 @@ const checkName = (name: string): Effect.Effect<void, DefinitionInvalid> => {
     ? Effect.void
     : Effect.fail(new DefinitionInvalid({ what: `event store "${name}"`, problems }))
 }
-
-/**
- * Warns of the columns in which SQLite would round amounts. It imports its code only now, because MikroORM is slow to
- * load.
- */
-const warnOfRounding = (orm: MikroORM): Effect.Effect<void> =>
-  Effect.flatMap(
-    Effect.promise(() => import("./store/rounding.ts")),
-    (loaded) => loaded.warnOfRounding(orm),
-  )
 
 /** Which database a layer of `EventStore` opens. */
 export type StoreOrigin =
@@ -138,7 +128,7 @@ export class EventStore extends Context.Service<
               "add schemaGenerator: { skipTables: [EventStore.tables] } to your MikroORM config",
           )
         }
-        if (database === "sqlite") yield* whenConnectionIsFree({ orm, database }, warnOfRounding(orm))
+        if (database === "postgres") yield* Effect.promise(() => watchPoolOf(orm.em))
         return EventStore.of({ name, orm: orm as MikroORM, database, tenantProperty, joinRuns })
       }),
     )
@@ -228,7 +218,6 @@ export class EventStore extends Context.Service<
           effectOf("prepare", async () => void (await prepare(orm)), { warning: awaitedEffectWarning("prepare") }),
           (cause) => new PrepareFailed({ reason: errorText(cause), cause }),
         )
-        if (storage.database === "sqlite") yield* warnOfRounding(orm)
         return EventStore.of({ name: RUNTIME, orm, database: storage.database, tenantProperty, joinRuns })
       }),
     )

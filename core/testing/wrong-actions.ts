@@ -3,12 +3,7 @@ import { CAUSES } from "../model/causes.ts"
 import { currentTroubles, type Trouble } from "../plugin/trouble.ts"
 
 /** The faults with which a delivery succeeds although its action is wrong. */
-const OF_WRONG_ACTIONS = [
-  "action_writes_outside",
-  "action_write_in_doubt",
-  "action_refusal_caught",
-  "action_protection_ignored",
-] as const
+const OF_WRONG_ACTIONS = ["action_writes_outside", "action_write_in_doubt"] as const
 
 const reported = new WeakSet<Trouble>()
 

@@ -1,7 +1,9 @@
 /* Runs an action in a transaction of MikroORM, which the program's managers find in MikroORM's own async context. */
 import type { EntityManager, IsolationLevel, TransactionEventArgs } from "@mikro-orm/core"
-import { type PoolEvents, releaseBrokenClients } from "../../storage/postgres/broken-clients.ts"
+import { watchPoolOf } from "../../storage/postgres/broken-clients.ts"
 import { type DatabaseClient, type Isolation, ISOLATION_LEVELS } from "../define/database-client.ts"
+import { StagingRefused } from "../error.ts"
+import type { Loan } from "../store/async-context.ts"
 import type { NewEvent } from "../store/outbox.ts"
 import type { Session } from "../store/session.ts"
 import type { Store } from "../store/store.ts"
@@ -77,11 +79,28 @@ const checkLevels = (em: EntityManager): void => {
   }
 }
 
+const loans = new WeakMap<object, Loan>()
+
+/** The loan of a run's `tx`, if that is a manager of MikroORM. */
+export const loanOf = (tx: unknown): Loan | undefined => loans.get(tx as object)
+
+/** The first refusal of each run, by its `tx`. */
+const refusals = new WeakMap<EntityManager, StagingRefused>()
+
 /**
  * Lends a transaction to a run, which cannot end it. After its end, it refuses every statement. MikroORM itself would still
  * send those of a savepoint, and those that are made during the rollback, and each would commit by itself.
  */
-const lendManager = (tx: EntityManager): void => {
+const lendManager = (tx: EntityManager): Loan => {
+  const loan: Loan = {
+    tx,
+    includes: (context) => owners.get(context as object) === tx,
+    refuse: (reason) => {
+      if (!refusals.has(tx)) refusals.set(tx, new StagingRefused({ reason }))
+      throw refusals.get(tx)
+    },
+    hasCommitted: false,
+  }
   let isLent = true
   const outermost = tx.getTransactionContext()
   const endLoan = ({ transaction }: TransactionEventArgs) => void (isLent &&= transaction !== outermost)
@@ -113,6 +132,13 @@ const lendManager = (tx: EntityManager): void => {
     afterTransactionCommit: endLoan,
     beforeTransactionRollback: endLoan,
   })
+  return loan
+}
+
+/** Writes what a run has left to its manager, unless one of its calls was refused. */
+export const flushRun = async (tx: EntityManager): Promise<void> => {
+  await tx.flush()
+  if (refusals.has(tx)) throw refusals.get(tx)
 }
 
 /** Runs `work` in a new transaction of the program's ORM. */
@@ -121,14 +147,15 @@ export const inManagersTransaction = async (
   isolation: Isolation,
   work: (tx: EntityManager) => Promise<void>,
 ): Promise<void> => {
-  const connection = em.getConnection() as unknown as { getNativeClient(): Promise<PoolEvents> }
-  // MikroORM has no pool to give if the program has made the dialect itself.
-  await connection.getNativeClient().then(releaseBrokenClients, () => {})
+  await watchPoolOf(em)
   checkLevels(em)
   // The level must be set before a subscriber of the program makes the first query.
   const options = { isolationLevel: isolation as IsolationLevel }
-  await em.fork({ disableContextResolution: true }).transactional((tx) => {
-    lendManager(tx)
-    return work(tx)
+  const loan = await em.fork({ disableContextResolution: true }).transactional(async (tx) => {
+    const lent = lendManager(tx)
+    loans.set(tx, lent)
+    await work(tx)
+    return lent
   }, options)
+  loan.hasCommitted = true
 }

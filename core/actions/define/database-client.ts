@@ -34,6 +34,8 @@ export interface DatabaseClient<Tx = any> extends ClientOptions {
   readonly neverFallsBack?: true
   /** @internal Writes the changes that the library has collected, as the last step of the action. */
   readonly flushRun?: (tx: Tx) => PromiseLike<unknown>
+  /** @internal The global `EntityManager`, if the client is one of MikroORM. */
+  readonly manager?: object
   /** @internal Names a model whose queries run outside this transaction, if there is one. It aborts the transaction. */
   readonly findLeavingModel?: ((tx: Tx) => Promise<string | undefined>) | undefined
 }

@@ -144,6 +144,7 @@ const emitThroughManager = Effect.fnUntraced(function* (
     )
   if (!em.isInTransaction())
     return yield* refused(`its em is not in a transaction; emit within em.transactional, or omit em${WITHOUT_EM}`)
+  if (currentRun()?.phase === "running") currentRun()!.reports.outsideWrite("an emit in a transaction of its own")
   return yield* Effect.tryPromise({
     try: () => write(sessionIn(em, written.database), [event], now),
     catch: (cause) => storeFailed(written.name, "emit an event", cause),

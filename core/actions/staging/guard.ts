@@ -21,26 +21,31 @@ export const WRITES = [
   "callRoutine",
 ]
 export const TRANSACTION_STEPS = ["begin", "commit", "rollback", "setTransactionContext"]
-const RAW_ACCESS = ["execute", "createQueryBuilder", "qb", "getKysely", "getConnection", "getDriver"]
+export const RAW_ACCESS = ["execute", "createQueryBuilder", "qb", "getKysely", "getConnection", "getDriver"]
 
 const AT_THE_END = "an action's changes are written automatically when it succeeds"
 
 const OF_A_FORK = "a fork is for reading, and its changes are not written: use the EntityManager of the action"
 
-export const refuseWrite = (run: StagedRun, method: string): never =>
-  run.refuse(
-    `em.${method} writes at once, and ${AT_THE_END}: use em.create, em.persist or em.remove, or orm.em.fork() for a write that every rerun may repeat`,
-  )
+const refuseWrite = (run: StagedRun, method: string): never =>
+  run.refuse(`em.${method} writes at once, and ${AT_THE_END}: use em.create, em.persist or em.remove`)
 
-/** Refuses a flush or a step of a transaction. To leave it out would lose the changes of a fork. */
+/** Refuses a flush. To leave it out would lose the changes of a fork. */
 export const refuseStep = (run: StagedRun, method: string, em: EntityManager): never =>
   run.refuse(em === run.em ? `${AT_THE_END}, in one transaction: leave em.${method} out` : OF_A_FORK)
+
+/** To leave the transaction out is no remedy by itself, because it may have kept concurrent runs apart. */
+const refuseTransaction = (run: StagedRun, method: string): never =>
+  run.refuse(
+    `em.${method} would protect nothing, because ${AT_THE_END}, and no transaction is open until then: ` +
+      "leave it out only if the action changes an entity with a version for each decision that it makes",
+  )
 
 const refuseRawAccess = (run: StagedRun, method: string): never =>
   run.refuse(`em.${method} bypasses the action's tenant filter and its transaction: use em.find, em.count and the like`)
 
 /** Refuses a pessimistic lock, which needs a transaction. */
-export const checkLockMode = (run: StagedRun, lockMode: LockMode = LockMode.NONE): void => {
+const checkLockMode = (run: StagedRun, lockMode: LockMode = LockMode.NONE): void => {
   if (run.phase === "writing" || lockMode <= LockMode.OPTIMISTIC) return
   run.refuse(
     "an action holds no locks: instead of lockMode, give the entity a version (p.integer().version()), and change it",
@@ -62,7 +67,8 @@ const refuseWrites = (guarded: Methods<Guarded>, original: Methods): void => {
       }
     }
   }
-  refuseAll(["flush", "transactional", ...TRANSACTION_STEPS], refuseStep)
+  refuseAll(["flush"], refuseStep)
+  refuseAll(["transactional", ...TRANSACTION_STEPS], refuseTransaction)
   refuseAll(WRITES, refuseWrite)
   refuseAll(RAW_ACCESS, refuseRawAccess)
   guarded["fork"] = function (options) {

@@ -29,11 +29,10 @@ interface Call {
   readonly original: () => unknown
 }
 
-const sqlWatcher = ({ reads, manager }: Call): SqlWatcher => ({
-  onStatement: ({ writes, onlyInserts = false }) =>
-    writes ? reads.noteNativeWrite(manager, undefined, { onlyInserts }) : reads.noteSql(manager),
-  onProtection: () => {},
-})
+const sqlWatcher =
+  ({ reads, manager }: Call): SqlWatcher =>
+  ({ writes, onlyInserts = false }) =>
+    writes ? reads.noteNativeWrite(manager, undefined, { onlyInserts }) : reads.noteSql(manager)
 
 const read = (call: Call) => call.reads.watch(call, async () => call.original())
 
@@ -52,11 +51,11 @@ const WATCHED_METHODS: Readonly<Record<string, (call: Call) => unknown>> = {
   upsertMany: write,
   nativeUpdate: write,
   nativeDelete: write,
-  createQueryBuilder: (call) => watchQueryBuilder(call.original() as Methods, sqlWatcher(call), () => {}),
+  createQueryBuilder: (call) => watchQueryBuilder(call.original() as Methods, sqlWatcher(call)),
   getKysely: (call) => watchKysely(call.original() as Methods, sqlWatcher(call)),
   execute: (call) => {
     const [query, values] = call.args
-    if (!isOwnStatement(values)) inspectQuery(query as string, sqlWatcher(call))
+    if (!isOwnStatement(values)) sqlWatcher(call)(inspectQuery(query as string))
     return call.original()
   },
   stream: ({ reads, manager, original }) => {

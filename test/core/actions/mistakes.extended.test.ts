@@ -1,6 +1,5 @@
 import { describe, expect, it } from "@effect/vitest"
 import { defineEntity, p } from "@mikro-orm/core"
-import { MikroORM } from "@mikro-orm/sqlite"
 import { Context, Effect, Layer, Logger, Schema } from "effect"
 import { Action, Actions, Blockwatcher, EventStore, faults, layerSqlite, Match } from "../../../core/index.ts"
 import { allTransfers, transfer } from "../../support/scripted-network.ts"
@@ -127,36 +126,6 @@ describe("a mistake in a program is reported:", () => {
       expect(yield* program.fault("action_failing")).toBeUndefined()
       yield* program.sql("update blockwatcher_action_deliveries set created_at = created_at - 120000")
       yield* program.untilFault("action_failing")
-    }),
-  )
-
-  it.live("columns that SQLite rounds", () =>
-    Effect.gen(function* () {
-      const properties = {
-        id: p.bigint().primary(),
-        time: p.bigint("number").nullable(),
-        exact: p.bigint().columnType("text"),
-        wide: p.bigint().columnType("numeric(78,0)").nullable(),
-        plain: p.bigint().nullable(),
-        price: p.decimal().nullable(),
-      }
-      const Wallet = defineEntity({ name: "Wallet", properties })
-      const store = EventStore.layerRuntime({ entities: [Wallet], prepare: (orm) => orm.schema.update() })
-      const { context, log } = yield* build(Layer.provide(store, memory()))
-      expect(log().match(/(?<=Wallet\.)\w+/g)).toEqual(["wide", "plain", "price"])
-      const { em } = Context.get(context, EventStore).orm
-      yield* Effect.promise(async () => {
-        await em.fork().insert(Wallet, { id: 1n, exact: 10n ** 19n + 1n })
-        const writer = em.fork()
-        for (const wallet of await writer.findAll(Wallet)) wallet.exact += 5n
-        await writer.flush()
-        expect((await em.fork().findAll(Wallet))[0]?.exact).toBe(10n ** 19n + 6n)
-      })
-
-      const own = yield* Effect.promise(() => MikroORM.init({ entities: [Wallet], dbName: ":memory:" }))
-      yield* Effect.addFinalizer(() => Effect.promise(() => own.close(true)))
-      yield* Effect.promise(() => own.em.execute("create table wallet (exact numeric, wide text, plain varchar(80))"))
-      expect((yield* build(EventStore.layer(own))).log().match(/(?<=Wallet\.)\w+/g)).toEqual(["exact", "price"])
     }),
   )
 

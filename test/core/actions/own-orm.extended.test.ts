@@ -1,9 +1,9 @@
 /* What a program can rely on if the event store uses its own MikroORM on PostgreSQL. */
 import { assert, it } from "@effect/vitest"
-import { EntityManager, IsolationLevel, MikroORM, raw, TransactionPropagation } from "@mikro-orm/postgresql"
+import { EntityManager, IsolationLevel, MikroORM, raw } from "@mikro-orm/postgresql"
 import { Clock, Duration, Effect } from "effect"
 import { TestClock } from "effect/testing"
-import { Action, Blockwatcher, EventStore, fromKysely, fromMikroOrm, layerSqlite } from "../../../core/index.ts"
+import { Action, EventStore, fromKysely, fromMikroOrm, layerSqlite } from "../../../core/index.ts"
 import { currentTroubles } from "../../../core/plugin/trouble.ts"
 import { ownPostgresServer } from "../../support/postgres-server.ts"
 import { nameIn } from "../../support/postgres.ts"
@@ -77,93 +77,30 @@ it.live("joinRuns: false wraps no method, and holds for each kind of store", () 
 
 type Service = (injected: EntityManager) => Promise<unknown>
 
-/** Calls each service from an action of its name, for two events. All deliveries must succeed. */
-const callServices = Effect.fnUntraced(function* (services: Record<string, Service>) {
-  const { orm } = yield* open()
-  const actions = Object.entries(services).map(([name, service]) =>
-    Action.async({ name, on: Noted, retry: { maxAttempts: 1 }, run: () => service(orm.em) }),
-  )
-  const storage = layerSqlite({ path: ":memory:" })
-  const runtime = yield* Effect.acquireRelease(
-    wait(() => Blockwatcher.start({ storage, eventStore: EventStore.layer(orm), actions })),
-    (started) => wait(() => started.stop()),
-  )
-  for (const text of "ab") yield* wait(() => runtime.emit(Noted, { text }))
-  const list = wait(async () => (await runtime.actions.list({})).deliveries)
-  const deliveries = yield* waitFor("all have ended", list, (all) =>
-    all.every(({ state }) => /succeeded|failed/.test(state)),
-  )
-  assert.deepStrictEqual(
-    deliveries.flatMap(({ reason }) => reason ?? []),
-    [],
-  )
-  const faults = (yield* wait(() => runtime.faults())).filter(({ cause }) => cause.startsWith("action_"))
-  for (const { remedy } of faults) assert.match(remedy, /fromMikroOrm.*joinRuns: false/)
-  return { deliveries, faults }
-})
-
-it.live("a critical fault names each delivery in which a service has caught a refusal", () =>
-  Effect.gen(function* () {
-    const { deliveries, faults } = yield* callServices({
-      audit: (em) => Promise.try(() => em.insert(Credit, { id: "a", amount: "1" })).catch(() => {}),
-    })
-    assert.lengthOf(faults, 1)
-    assert.include(faults[0], { cause: "action_refusal_caught", severity: "critical" })
-    for (const part of ["audit", "em.insert", ...deliveries.map(({ id }) => id)]) assert.include(faults[0]!.text, part)
-  }),
-)
-
 const LOCK = "select id from accounts for update"
 const atLevel =
-  (isolationLevel: IsolationLevel, more = {}): Service =>
+  (isolationLevel: IsolationLevel): Service =>
   (injected) =>
-    injected.transactional((em) => em.count(Account), { isolationLevel, ...more })
+    injected.transactional((em) => em.count(Account), { isolationLevel })
 const inTransaction =
   (work: Service): Service =>
   (injected) =>
     injected.transactional(work)
 const withSql = (text: string) => inTransaction((em) => em.execute(text))
 
-const IGNORED: Record<string, Service> = {
-  serializable: atLevel(IsolationLevel.SERIALIZABLE),
-  "repeatable-read": atLevel(IsolationLevel.REPEATABLE_READ),
-  "level-in-sql": withSql("SET TRANSACTION ISOLATION LEVEL SERIALIZABLE"),
-  "for-update": withSql(LOCK),
-  "for-share": withSql("select id from accounts FOR /* ! */\n KEY SHARE"),
-  "skip-locked": withSql("with a as (select id from accounts for no key update skip locked) table a"),
-  table: withSql("lock table accounts; select 1"),
-  advisory: withSql("select pg_advisory_xact_lock(1)"),
-  builder: inTransaction((em) => em.qb(Account).select(raw("pg_try_advisory_xact_lock(1)")).execute()),
-  kysely: inTransaction((em) => em.getKysely<any>().selectFrom("accounts").selectAll().forUpdate().execute()),
-  connection: inTransaction((em) => em.getConnection().execute(LOCK, [], "all", em.getTransactionContext())),
-  "without-transactional": (injected) => injected.execute(LOCK),
-}
+const PROTECTED: ReadonlyArray<Service> = [
+  atLevel(IsolationLevel.SERIALIZABLE),
+  withSql(LOCK),
+  inTransaction((em) => em.qb(Account).select(raw("pg_try_advisory_xact_lock(1)")).execute()),
+  inTransaction((em) => em.getKysely<any>().selectFrom("accounts").selectAll().forUpdate().execute()),
+]
 
-const HONOURED: Record<string, Service> = {
-  "read-committed": atLevel(IsolationLevel.READ_COMMITTED),
-  "new-transaction": atLevel(IsolationLevel.SERIALIZABLE, { propagation: TransactionPropagation.REQUIRES_NEW }),
-  fork: (injected) => withSql(LOCK)(injected.fork()),
-  "connections-transaction": (em) =>
-    em.getConnection().transactional((on) => em.getConnection().execute(LOCK, [], "all", on)),
-  words: withSql("select count(lock), 'for update' from (select 1 as lock) a -- for share"),
-}
-
-it.live("an isolation level or a lock that protects nothing is a critical fault", () =>
-  Effect.gen(function* () {
-    const { faults } = yield* callServices({ ...IGNORED, ...HONOURED })
-    assert.sameMembers(
-      faults.map(({ cause, severity, subject }) => `${severity} ${cause} ${subject}`),
-      Object.keys(IGNORED).map((name) => `critical action_protection_ignored ${name}`),
-    )
-  }),
-)
-
-it.live.each([true, false])("fromMikroOrm ends these faults, and writes once, if joinRuns is %s", (joinRuns) =>
+it.live.each([true, false])("fromMikroOrm allows locks and levels, and writes once, if joinRuns is %s", (joinRuns) =>
   Effect.gen(function* () {
     const { orm, databases, sql } = yield* open()
     let runs = 0
     const run = async () => {
-      for (const name of ["serializable", "for-update", "kysely", "builder"]) await IGNORED[name]!(orm.em)
+      for (const service of PROTECTED) await service(orm.em)
       await orm.em.insert(Credit, { id: `${++runs}`, amount: "1" })
       if (runs === 1) throw new Error("the first run fails")
     }

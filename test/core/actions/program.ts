@@ -4,6 +4,7 @@ import { Actions, type ActionSettings } from "../../../core/actions/actions.ts"
 import type { Action, Requirements } from "../../../core/actions/define/action.ts"
 import { EventStore } from "../../../core/actions/event-store.ts"
 import type { DeliveryState, DeliveryView } from "../../../core/actions/operate/views.ts"
+import { callWithin } from "../../../core/actions/store/async-context.ts"
 import type { MatchState } from "../../../core/storage/events.ts"
 import { Storage } from "../../../core/storage/storage.ts"
 import { waitFor } from "../../support/wait.ts"
@@ -66,8 +67,11 @@ export interface Started {
 
 export const SETTINGS = { concurrency: 16, drainTimeoutMs: 5_000, retentionMs: 60_000 }
 
+/** Runs a statement as another writer would, even if an action calls this. */
 const execute = (orm: MikroORM, statement: string) =>
-  Effect.promise(() => (orm.em.getConnection() as any).execute(statement) as Promise<ReadonlyArray<any>>)
+  Effect.promise((): Promise<ReadonlyArray<any>> =>
+    callWithin(undefined, () => (orm.em.getConnection() as any).execute(statement)),
+  )
 
 /** @param states what the chain says of matches */
 export const start = <A extends Action = never>(

@@ -1,10 +1,10 @@
 import { join } from "node:path"
 import { it } from "@effect/vitest"
-import { Effect } from "effect"
+import { Effect, Schema } from "effect"
 import { beforeEach, describe, expect, vi } from "vitest"
-import { Action, Blockwatcher, EventStore, layerSqlite } from "blockwatcher"
+import { Action, Blockwatcher, EventStore, EventType, layerSqlite } from "blockwatcher"
 import { evmEvent } from "blockwatcher/plugins/evm-rpc"
-import { startTest } from "blockwatcher/testing"
+import { type StartedTest, startTest } from "blockwatcher/testing"
 import { launchNode, temporaryFolder } from "../../support/process.ts"
 import { newDatabase } from "../../support/shared-postgres.ts"
 import { openOrm, paying, Withdrawal } from "./payouts.ts"
@@ -12,6 +12,11 @@ import { ALICE, programWith, TRANSFERS } from "./support.ts"
 
 const PATIENCE = { timeout: 60_000 }
 const broken = paying(() => Promise.reject(new Error("it is broken")))
+
+const Noticed = EventType.make({ name: "noticed", version: 1, schema: Schema.Null })
+
+/** Emits through the runtime, instead of through its own `emit`. */
+const emittingOutside = (app: () => StartedTest) => paying(async () => void (await app().actions.emit(Noticed, null)))
 
 let warnings: string
 beforeEach(() => {
@@ -154,17 +159,17 @@ describe.each(["SQLite", "PostgreSQL"])("on %s,", (kind) => {
     expect(await execute("select * from blockwatcher_applied_matches")).toEqual([])
   })
 
-  check("a write outside the transaction fails one step", async ({ test, execute }) => {
-    await execute("create table sent (id int)")
-    await using app = await test(paying(async () => void (await execute("insert into sent values (1)"))))
+  check("a write outside the transaction fails one step", async ({ test }) => {
+    await using app: StartedTest = await test(emittingOutside(() => app))
     await app.emit(Withdrawal, null)
-    await expect(app.settled()).rejects.toThrow(/action pay has the fault action_writes_outside.*Use the action's `em`/)
+    await expect(app.settled()).rejects.toThrow(
+      /action pay has the fault action_writes_outside.*Use the action's `emit`/,
+    )
     await app.chain.mine()
   })
 
-  check("a write outside the transaction that no step follows fails the stop", async ({ test, execute }) => {
-    await execute("create table sent (id int)")
-    const app = await test(paying(async () => void (await execute("insert into sent values (1)"))))
+  check("a write outside the transaction that no step follows fails the stop", async ({ test }) => {
+    const app: StartedTest = await test(emittingOutside(() => app))
     await app.emit(Withdrawal, null)
     await expect.poll(() => app.actions.count({ state: "succeeded" }), PATIENCE).toBe(1)
     await expect(app.stop()).rejects.toThrow("action pay has the fault action_writes_outside")

@@ -1,6 +1,7 @@
 /* A bank on PostgreSQL whose actions are written for one event, and run with or without `batch`. */
 import { defineEntity, type EntityManager, MikroORM, p } from "@mikro-orm/postgresql"
 import { Effect, Logger, Schema } from "effect"
+import { callWithin } from "../../../../core/actions/store/async-context.ts"
 import { Action, EventStore, EventType, layerPostgres } from "../../../../core/index.ts"
 import type { DatabaseClient } from "../../../../core/actions/define/database-client.ts"
 import { postgresServer } from "../../../support/postgres-server.ts"
@@ -127,7 +128,9 @@ export const banks = (postgres = postgresServer()) => {
       store: EventStore.layer(orm, storeOptions),
     }
     const connection = orm.em.getConnection()
-    const sql = (statement: string) => wait((): Promise<Array<any>> => connection.execute(statement))
+    // A statement that an action sends stands for another writer, so it leaves the run.
+    const sql = (statement: string) =>
+      wait((): Promise<Array<any>> => callWithin(undefined, () => connection.execute(statement)))
     yield* sql("create schema archive; create table archive.vouchers (like vouchers including all)")
     const reset = sql(RESET)
 

@@ -9,6 +9,7 @@ import {
   type RawQueryFragment,
 } from "@mikro-orm/postgresql"
 import { Effect } from "effect"
+import { callWithin } from "../../../../core/actions/store/async-context.ts"
 import { fromMikroOrm } from "../../../../core/index.ts"
 import {
   Account,
@@ -147,14 +148,16 @@ const PROGRAMS: ReadonlyArray<Program> = [
         withChecks({
           find: (_, id) => byEntries(orm.em, id),
           "a fork": (_, id) => byEntries(orm.em.fork(), id),
-          "raw SQL": (_, id) => SQL["raw SQL"]!(orm.em, id),
-          "a query builder": (_, id) => SQL["a query builder"]!(orm.em, id),
+          "a fork from outside the run": (_, id) =>
+            byEntries(
+              callWithin(undefined, () => orm.em.fork()),
+              id,
+            ),
           "a service that catches a refusal": async (_, id) => {
             await orm.em.flush()
             const found = await orm.em.find(Account, [id]).catch(() => [])
             return found.every(({ balance }) => balance >= 60)
           },
-          "the connection": async (_, id) => (await orm.em.getConnection().execute(SUM, [id]))[0]!["total"] >= 60,
         }),
       ),
   },
@@ -271,16 +274,16 @@ it.live.each(["em", "tx"] as const)("a batch whose reads through %s miss nothing
       await given[means].find(Account, { name: { $in: ["alice", "bob", "carol"] } })
       for (const transfer of transfers) await book(given[means], transfer)
     }
-    ways["calls a service that has a transaction and emits"] = inTurn((transfer, { emitWith }) =>
-      orm.em.transactional(
-        async (em) => {
-          await book(em, transfer)
-          await emitWith(em, transfer.id)
-        },
-        { isolationLevel: IsolationLevel.READ_COMMITTED },
-      ),
-    )
     if (means === "tx") {
+      ways["calls a service that has a transaction and emits"] = inTurn((transfer, { emitWith }) =>
+        orm.em.transactional(
+          async (em) => {
+            await book(em, transfer)
+            await emitWith(em, transfer.id)
+          },
+          { isolationLevel: IsolationLevel.READ_COMMITTED },
+        ),
+      )
       ways["adds rows in SQL"] = inTurn(async ({ id, account, amount }, { tx }) => {
         const found = await tx.findOneOrFail(Account, account)
         found.balance += amount
