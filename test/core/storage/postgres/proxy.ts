@@ -14,6 +14,8 @@ export interface Proxy {
   readonly hasCut: () => boolean
   /** From the next statement that holds `marker` on, no answer comes any more. */
   readonly fallSilentAt: (marker: string) => void
+  /** The connections that are open now pass nothing any more, in either direction. New ones work. */
+  readonly silenceOpenConnections: () => void
   /** Whether it is silent. */
   readonly isSilent: () => boolean
 }
@@ -24,6 +26,7 @@ export const proxy = (url: string): Effect.Effect<Proxy, never, Scope.Scope> =>
     Effect.promise(async () => {
       const target = new URL(url)
       const sockets = new Set<Socket>()
+      let silenced = new Set<Socket>()
       let pending: { readonly cut: Cut; readonly marker: string } | null = null
       let cuts = 0
       let silencing: string | null = null
@@ -44,6 +47,7 @@ export const proxy = (url: string): Effect.Effect<Proxy, never, Scope.Scope> =>
           })
         }
         client.on("data", (chunk) => {
+          if (silenced.has(client)) return
           sent += chunk.toString("latin1")
           if (silencing !== null && sent.includes(silencing)) silent = true
           if (pending !== null && sent.includes(pending.marker) && chunk.includes("COMMIT")) {
@@ -58,7 +62,7 @@ export const proxy = (url: string): Effect.Effect<Proxy, never, Scope.Scope> =>
         })
         upstream.on("data", (chunk) => {
           if (mute) end()
-          else if (!silent) client.write(chunk)
+          else if (!silent && !silenced.has(client)) client.write(chunk)
         })
       })
       server.listen(0, "127.0.0.1")
@@ -73,6 +77,9 @@ export const proxy = (url: string): Effect.Effect<Proxy, never, Scope.Scope> =>
         hasCut: () => cuts > 0,
         fallSilentAt: (marker: string) => {
           silencing = marker
+        },
+        silenceOpenConnections: () => {
+          silenced = new Set(sockets)
         },
         isSilent: () => silent,
         close: async () => {
