@@ -19,6 +19,9 @@ const NUMBERS_PER_SECOND = 2 ** 22
 /** The row of `counters` that holds the generation. It is missing in generation 0. */
 export const GENERATION = "generation"
 
+/** The row of `counters` with the last generation that began without the records of runs, and without the program's tables. */
+export const RECORDS_LOST = "records lost"
+
 /** The row of `counters` with a random number that a database shares only with its backups. */
 export const DATABASE_ID = "database"
 
@@ -50,6 +53,8 @@ export interface Identity {
   readonly generation: number
   /** The generations that its rows went through before that. */
   readonly earlierGenerations?: ReadonlyArray<number>
+  /** The value of the counter `RECORDS_LOST`, or 0. */
+  readonly recordsLostIn?: number
 }
 
 export type Counter = readonly [name: string, value: number]
@@ -64,6 +69,7 @@ export const identityOf = (counters: ReadonlyArray<Counter>): Identity => {
   return {
     databaseId: values.get(DATABASE_ID) ?? 0,
     generation: values.get(GENERATION) ?? 0,
+    recordsLostIn: values.get(RECORDS_LOST) ?? 0,
     earlierGenerations: counters.flatMap(([name]) => ENDED.exec(name) ?? []).map(Number),
   }
 }

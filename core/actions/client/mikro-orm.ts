@@ -4,7 +4,7 @@ import { watchPoolOf } from "../../storage/postgres/broken-clients.ts"
 import { type DatabaseClient, type Isolation, ISOLATION_LEVELS } from "../define/database-client.ts"
 import { StagingRefused } from "../error.ts"
 import type { Loan } from "../store/async-context.ts"
-import type { NewEvent } from "../store/outbox.ts"
+import type { Doubts, NewEvent } from "../store/outbox.ts"
 import type { Session } from "../store/session.ts"
 import type { Store } from "../store/store.ts"
 import { RUN_HAS_ENDED } from "./revocable.ts"
@@ -21,8 +21,8 @@ export interface JoinedRun {
   readonly store: Store
   readonly session: Session
   readonly cause: Pick<NewEvent, "tenant" | "depth">
-  /** Whether the run is a repair whose events may be repeats. */
-  readonly parksEvents: boolean
+  /** Set if the run's events may repeat earlier ones. */
+  readonly doubts: Doubts | undefined
 }
 
 const runs = new WeakMap<object, JoinedRun>()

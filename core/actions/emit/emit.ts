@@ -185,7 +185,7 @@ export const makeEmit = (written: Store, write: EventWriter, runner: Runner, key
         tenant,
         traceparent: yield* currentTraceparent,
         depth: 0,
-        mayBeRepeat: emittingRun?.parksEvents === true,
+        doubt: emittingRun?.doubts?.[options.key === undefined ? "unkeyed" : "keyed"],
         emitter: yield* Effect.context<never>(),
       }
       const emission = { write, event, now: yield* Clock.currentTimeMillis }

@@ -18,8 +18,18 @@ export interface DeliveryName {
 export const deliveryKey = (store: string, { pk, event, action }: DeliveryName): string =>
   hashed(store, pk, event, action)
 
-/** The idempotency key of a delivery's call. `place` is the call's index, from 0. */
-export const callKey = (delivery: string, place: number): string => hashed(delivery, place)
+/**
+ * What the idempotency keys of an event's calls derive from. Unlike `deliveryKey`, it is the same when a restored database
+ * gets the event again. It includes the payload, because a restored program may reuse a key for another request.
+ */
+export const stableKey = (event: string, action: string, payload: string): string => hashed(event, action, payload)
+
+/** What stands for the id of an event that a run emits without a key. `place` counts the run's events of that type. */
+export const originOf = (seed: string, cause: string, type: string, place: number): string =>
+  hashed(seed, cause, type, place)
+
+/** The idempotency key of a call. `place` is the call's index, from 0. */
+export const callKey = (seed: string, place: number): string => hashed(seed, place)
 
 /** Shortens a key of 64 hex digits to a UUID of version 4, which keeps 122 of its bits. */
 export const asUuid = (key: string): string => {
@@ -29,9 +39,6 @@ export const asUuid = (key: string): string => {
 
 /** The key that replaces one under which the provider stored a failure. */
 export const nextKey = (key: string): string => hashed(key, "next")
-
-/** The key of the record that a delivery was parked after a restore. */
-export const restoredKey = (delivery: string, generation: number): string => hashed(delivery, "restored", generation)
 
 /** Hashes a call's arguments, ignoring the order of keys. */
 export const argumentsHash = (json: unknown): string => hash("sha256", canonicalJson(json) ?? "", "hex")

@@ -5,6 +5,7 @@ import { ENCODING, MAYBE_DUPLICATE } from "../../storage/events.ts"
 import type { Action } from "../define/action.ts"
 import { CORRECTION, type Terms } from "../runner/correction.ts"
 import { SUCCESS_MARKS } from "../store/deliveries.ts"
+import { noteRetraction } from "../store/retracted-payments.ts"
 import { IN_LIST, type Session } from "../store/session.ts"
 import { typeOf } from "../subscribers/registry.ts"
 import type { RepairedMatch } from "./report.ts"
@@ -74,6 +75,7 @@ export const queueCorrection = async (
     network,
   ])
   await addDelivery(session, id, name, "waiting", now)
+  if (kind === "retracted") await noteRetraction(session, id, correction.payload)
   const replace = (sets: string, states: string) =>
     session.run(
       `update blockwatcher_action_deliveries set ${sets} where pk ${IN_LIST[session.database]} and state || '' in (${states})`,

@@ -1,8 +1,9 @@
 /* Decides when a call may be sent, and with which key. */
-import { asUuid, nextKey } from "../model/keys.ts"
+import { asUuid, nextKey, stableKey } from "../model/keys.ts"
 import type { Operation } from "../provider/operation.ts"
 import { NO_RESULT } from "../provider/outcome.ts"
 import type { RecordedCall } from "../store/calls.ts"
+import type { Job } from "./job.ts"
 import { diverged, unknownOutcome, type RunVerdict } from "./verdict.ts"
 
 /** A call that a run makes. */
@@ -47,6 +48,22 @@ export const nextStep = (
   return diverged(
     `call ${place} to ${operation.name} has no recorded outcome, and is not sent again because call ${fallback.place} to ${fallback.operation} followed it`,
   )
+}
+
+/** What the keys of the first handling of a delivery's event or payment derive from. */
+export const firstSeedOf = ({ claimed, payment, returnOf, run }: Job): string => {
+  const { action, event, origin, matchId, kind, payload, hasRowKey } = claimed
+  if (hasRowKey) return run.key
+  if (matchId === null) return stableKey(origin ?? event, action, payload ?? "")
+  // A restore gives a match another life, so only its id is stable.
+  return stableKey(kind === "retracted" ? event : (payment ?? returnOf ?? matchId), action, "")
+}
+
+/** What the idempotency keys of a delivery's new calls derive from. One that has returned runs as a new event. */
+export const callSeedOf = (job: Job): string => {
+  const { action, event, payload, doubt, hasRowKey } = job.claimed
+  const hasReturned = doubt === "returned" || job.returnOf !== undefined
+  return hasReturned && !hasRowKey ? stableKey(event, action, payload ?? "") : firstSeedOf(job)
 }
 
 /**

@@ -34,7 +34,7 @@ import { outsideCaller } from "../staging/contexts.ts"
 import { recordCall, type RecordedCall } from "../store/calls.ts"
 import { holdRuns, Overtaken, type RunId } from "../store/records.ts"
 import type { Store } from "../store/store.ts"
-import { hasKeyExpired, keyAfter, keyLifeMs, nextStep, type Request } from "./call-rules.ts"
+import { callSeedOf, hasKeyExpired, keyAfter, keyLifeMs, nextStep, type Request } from "./call-rules.ts"
 import type { Job } from "./job.ts"
 import { asFailed, blockedBy, isRetriedBy, mayContinueAfter, needsOperator, type OpenCall } from "./open-call.ts"
 import { diverged, RunStopped, unhandledRefusal, unknownOutcome, type RunVerdict } from "./verdict.ts"
@@ -46,9 +46,9 @@ type CallEffect = Effect.Effect<unknown, unknown, any>
 const untilStored = backoffSchedule(20, 1_000).pipe(Schedule.upTo({ duration: "30 seconds" }))
 
 /** The keys to record for a call. Only a `keyed` call has a `key`, because that is what allows a repeat. */
-const keysToRecord = ({ repeat }: Operation, key: string, firstKey: string): Pick<RecordedCall, "key" | "givenKey"> => {
+const keysToRecord = ({ repeat }: Operation, key: string, rowKey: string): Pick<RecordedCall, "key" | "givenKey"> => {
   if (repeat === "keyed") return { key }
-  return key === firstKey ? { key: null } : { key: null, givenKey: key }
+  return key === rowKey ? { key: null } : { key: null, givenKey: key }
 }
 
 /** Runs the operation's own code, and notes that the request may have left. */
@@ -94,6 +94,7 @@ export class RunCalls {
   /** The functions that the action gets, by the names under which it declares its operations. */
   readonly calls: Readonly<Record<string, (input: unknown) => CallEffect>>
   readonly #store: Store
+  readonly #job: Job
   readonly #run: RunId
   readonly #operations: Operations
   /** The records of earlier runs, in the order of their places. */
@@ -107,7 +108,9 @@ export class RunCalls {
   #isFinished = false
 
   /** @param callStore the store that keeps the records of the calls */
-  constructor(callStore: Store, { run, calls: recorded }: Job, operations: Operations) {
+  constructor(callStore: Store, job: Job, operations: Operations) {
+    const { run, calls: recorded } = job
+    this.#job = job
     this.#store = callStore
     this.#run = run
     this.#operations = operations
@@ -269,9 +272,10 @@ export class RunCalls {
   ): CallEffect {
     return Effect.gen({ self: this }, function* () {
       const isRepeat = earlier?.state === "intent"
-      const firstKey = callKey(this.#run.key, request.place)
-      const key = keyAfter(earlier, operation, firstKey)
-      const keys = keysToRecord(operation, key, firstKey)
+      // A record without a key stands for the key of its row.
+      const rowKey = callKey(this.#run.key, request.place)
+      const key = keyAfter(earlier, operation, earlier ? rowKey : callKey(callSeedOf(this.#job), request.place))
+      const keys = keysToRecord(operation, key, rowKey)
       // The provider counts a key's age from its first request.
       const sentAt = isRepeat ? earlier.sentAt : yield* Clock.currentTimeMillis
       const intent: RecordedCall = {

@@ -20,6 +20,7 @@ export interface Terms {
   /** For an orphan: the rows to delete, and their digest from before the nodes were asked. */
   readonly orphan?: { readonly rows: ReadonlyArray<RowId>; readonly digest: string } | undefined
   readonly byHand?: boolean
+  /** Whether the events of its run are parked, because it repeats a lost run that may have led to a payout. */
   readonly parksEvents?: boolean
 }
 
@@ -31,9 +32,6 @@ export const unwrap = (claimed: Claimed): Omit<Terms, "as"> & { readonly origina
   const { repair, ...match } = JSON.parse(claimed.payload!) as { readonly repair: Terms }
   return { ...repair, original: { ...claimed, ...repair.as, payload: JSON.stringify(match) } }
 }
-
-/** Whether the events of a delivery's run are parked, because it repeats a lost run that may have led to a payout. */
-export const parksEvents = (claimed: Claimed): boolean => unwrap(claimed).parksEvents === true
 
 export const digestOf = (rows: ReadonlyArray<AppliedRow>): string =>
   hash(

@@ -1,15 +1,12 @@
 /* Decides what each delivery of a batch needs: a run, a change of its records, or nothing. */
 import { Effect, Exit, Result } from "effect"
 import { matchType } from "../../storage/events.ts"
-import { restoredAt } from "../../storage/generation.ts"
-import { restoredKey } from "../model/keys.ts"
 import type { RowChange } from "../store/applied.ts"
 import type { StoreFailed } from "../store/error.ts"
-import { RUNTIME } from "../store/name.ts"
-import { readHandled } from "../store/records.ts"
-import { makesChangingCalls, subscribedToFormer } from "../subscribers/registry.ts"
+import { subscribedToFormer } from "../subscribers/registry.ts"
 import { correctionStepOf, isCorrection } from "./correction.ts"
 import type { Batch, Job } from "./job.ts"
+import { checkRepeat, withDoubts } from "./repeats.ts"
 import type { JobResult } from "./result.ts"
 import { eventOf } from "./run-action.ts"
 import { failedRun, type RunEvent } from "./run-once.ts"
@@ -28,13 +25,6 @@ export interface Work {
   /** The event for the action. It is null if only the records change. */
   readonly event: RunEvent | null
   readonly changes: ReadonlyArray<RowChange>
-}
-
-/** Whether a run could repeat a call whose record was lost. The actions of all processes count, because a run can emit events for others. */
-const mayRepeatCalls = ({ store, claimed }: Job, { registry, hasChangingCalls }: Running, generation: number) => {
-  if (generation === 0 || store.name !== RUNTIME || claimed.occurredAt > restoredAt(generation))
-    return Effect.succeed(false)
-  return registry.declared.some(makesChangingCalls) ? Effect.succeed(true) : hasChangingCalls
 }
 
 /** Decides what a delivery has to do, or gives its result if that is nothing. */
@@ -72,16 +62,14 @@ export const decide = Effect.fnUntraced(function* (
   const stored = { version: source.version, encoding: source.encoding, text: source.payload }
   const payload = read(stored)
   if (Result.isFailure(payload)) return { kind: "park", code: "payload_unreadable", ...payload.failure }
-  const generation = running.generation()
-  if (yield* mayRepeatCalls(job, running, generation)) {
-    const key = restoredKey(job.run.key, generation)
-    const parkedBefore = yield* job.store.read("read delivery records", (session) => readHandled(session, [key]))
-    if (parkedBefore.size === 0) return { kind: "restored", key }
-  }
   const first = eventOf(subscription, source, payload.success)
+  const generation = running.generation()
+  const doubted = withDoubts(job, action, first.type, generation)
+  const asRepeat = yield* checkRepeat(doubted, action, generation, running)
+  if (asRepeat !== undefined) return asRepeat
   const unused = [first]
   const take = () => unused.pop() ?? eventOf(subscription, source, Result.getOrThrow(read(stored)))
-  return { kind: "work", job, event: { type: first.type, take }, changes }
+  return { kind: "work", job: doubted, event: { type: first.type, take }, changes }
 })
 
 /** Reads the states of a batch's matches at once, and gives the dependencies that answer from them. */

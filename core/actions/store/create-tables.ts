@@ -3,6 +3,7 @@ import { Effect, Schedule, type Scope } from "effect"
 import { backoffSchedule } from "../../base/backoff.ts"
 import { eventTables, eventTablesExist, SHARED_DATABASE_ADVICE } from "../../storage/event-tables.ts"
 import { actionStatements } from "../../storage/migrations/0007-rules/index.ts"
+import { KEEP_ROW_KEYS, repeatColumns } from "../../storage/migrations/0033-repeats.ts"
 import { type Dialect, dialects } from "../../storage/migrations/dialect.ts"
 import {
   ANNOUNCEMENTS,
@@ -25,8 +26,8 @@ const migrations: ReadonlyArray<{
 }> = [
   { name: "0001-events", statements: eventTables },
   { name: "0002-actions", statements: actionStatements },
-  // It keeps 0.12.0 and earlier releases from opening the store.
-  { name: "0003-lockout", statements: () => [] },
+  // It also keeps 0.12.0 and earlier releases from opening the store.
+  { name: "0003-lockout", statements: (dialect) => [...repeatColumns(dialect), KEEP_ROW_KEYS] },
 ]
 
 /** An arbitrary advisory lock key that other programs are unlikely to use. */
@@ -38,15 +39,38 @@ const MISSING_GRANTS = `select format('grant insert on %1$I.blockwatcher_migrati
   where not has_table_privilege('blockwatcher_migrations', 'insert')
     or not has_table_privilege(to_regclass('blockwatcher_known_actions'), 'select')`
 
-/** Refuses an upgrade under a role that may use the tables, but cannot look for older processes or record a migration. */
-const checkRights = async (store: string, session: Session): Promise<void> => {
+const HAS_COLUMN: Readonly<Record<Database, string>> = {
+  sqlite: "select 1 as found from pragma_table_info(?) where name = ?",
+  postgres: "select 1 as found from pg_attribute where attrelid = to_regclass(?) and attname = ?",
+}
+
+const ADDS_COLUMN = /^alter table (\w+) add column (\w+)/
+
+/** Whether a statement adds a column that exists, because the tables' owner has added it, or the program has gone back. */
+const isDone = async (session: Session, statement: string): Promise<boolean> => {
+  const [, table, column] = ADDS_COLUMN.exec(statement) ?? []
+  return table !== undefined && (await session.all(HAS_COLUMN[session.database], [table, column!])).length > 0
+}
+
+/** The schema of a table that the role does not own, and so cannot alter. */
+const SCHEMA_OF_FOREIGN = `select cast(cast(relnamespace as regnamespace) as text) as name from pg_class
+  where oid = to_regclass(?) and not pg_has_role(relowner, 'usage')`
+
+/** Refuses an upgrade under a role that may use the tables, but cannot look for older processes or run `statements`. */
+const checkRights = async (store: string, session: Session, statements: ReadonlyArray<string>): Promise<void> => {
   if (session.database !== "postgres") return
-  const [missing] = await session.all<{ readonly statement: string }>(MISSING_GRANTS)
-  if (missing === undefined) return
+  const missing = (await session.all<{ readonly statement: string }>(MISSING_GRANTS)).map(({ statement }) => statement)
+  for (const statement of statements) {
+    const table = ADDS_COLUMN.exec(statement)?.[1]
+    if (table === undefined || (await isDone(session, statement))) continue
+    const [schema] = await session.all<{ readonly name: string }>(SCHEMA_OF_FOREIGN, [table])
+    if (schema !== undefined) missing.push(`${statement.replace(table, () => `${schema.name}.${table}`)};`)
+  }
+  if (missing.length === 0) return
   throw new EventStoreUnusable({
     store,
     reason: "its tables need an upgrade, for which its role lacks a permission",
-    advice: `Nothing was changed in it. Run as the owner of the tables: ${missing.statement}`,
+    advice: `Nothing was changed in it. Run as the owner of the tables: ${missing.join(" ")}`,
   })
 }
 
@@ -78,14 +102,18 @@ const migrate = async (store: string, session: Session, isAlive: IsAlive) => {
     })
   }
   const isUpgrade = executed.size > 0 && executed.size < migrations.length
+  const pending = migrations.filter(({ name }) => !executed.has(name))
   if (isUpgrade) {
-    await checkRights(store, session)
+    await checkRights(
+      store,
+      session,
+      pending.flatMap(({ statements }) => statements(dialect)),
+    )
     const signs = (await signsOfLife(session, executed)).filter(isAlive)
     if (signs.length > 0) return { signs, created: false }
   }
-  for (const { name, statements } of migrations) {
-    if (executed.has(name)) continue
-    for (const statement of statements(dialect)) await session.run(statement)
+  for (const { name, statements } of pending) {
+    for (const statement of statements(dialect)) if (!(await isDone(session, statement))) await session.run(statement)
     await session.run("insert into blockwatcher_migrations (name, executed_at) values (?, ?)", [name, Date.now()])
   }
   if (dialect.database === "postgres") await session.run(REVOKE_ON_EVENT_TABLES)

@@ -7,6 +7,8 @@ import { type Database, numberOf, places, type Session } from "./session.ts"
 export interface Due extends Claimed {
   readonly due: number
   readonly awaitedKey: string | null
+  /** Whether it is a match, and any payment has ever been retracted. If not, it cannot be one that returns. */
+  readonly mayReturn: boolean
 }
 
 export interface DueQuery {
@@ -66,6 +68,8 @@ const dueSql = (database: Database, { subscribers, withKeys, withMatches }: DueQ
       names as (select distinct action from known) ${withKeys ? keys : ""}
     select d.pk, d.action, d.attempts, d.due, d.awaited_key, e.id, e.type, e.version, e.encoding, e.tenant, e.traceparent,
       e.depth, e.match_id, e.life, e.kind, e.network, e.emission, e.created_at, d.reader,
+      e.origin, e.doubt, d.doubted_in, d.has_row_key,
+      ${withMatches ? "(select min(subject) from blockwatcher_retracted_payments)" : "null"} as any_retracted,
       ${withMatches ? "coalesce(e.payload, m.payload)" : "e.payload"} as payload,
       ${withMatches ? "coalesce(m.event_time, e.created_at)" : "e.created_at"} as occurred_at
     from (${ofActions} ${withKeys ? ofKeys : ""}) found
@@ -97,6 +101,11 @@ export const dueOf = (row: { readonly [column: string]: unknown }): Due => ({
   kind: row["kind"] as Claimed["kind"],
   network: row["network"] as string | null,
   emission: row["emission"] as string | null,
+  origin: (row["origin"] ?? null) as string | null,
+  doubt: (row["doubt"] ?? null) as Claimed["doubt"],
+  doubtedIn: numberOf(row["doubted_in"]),
+  hasRowKey: row["has_row_key"] != null,
+  mayReturn: row["kind"] === "match" && row["any_retracted"] != null,
 })
 
 /** Reads the deliveries of each action that have been due longest, the oldest first. */

@@ -2,6 +2,12 @@ import { type Context, Iterable } from "effect"
 import { codeAndReasonSql, ENCODING, type Recipient } from "../../storage/events.ts"
 import { places, type Session } from "./session.ts"
 
+/** Why an event may repeat an earlier one. runner/repeats.ts says what each reason parks. */
+export type Doubt = "returned" | "repaired" | "restored"
+
+/** The doubts about the events that a run emits with a key, and without one. */
+export type Doubts = Readonly<Record<"keyed" | "unkeyed", Doubt | undefined>>
+
 export interface NewEvent {
   readonly id: string
   /** Whether its id follows from a key, and so may have been emitted before. */
@@ -20,8 +26,9 @@ export interface NewEvent {
   readonly depth: number
   /** The context of its emit, whose log gets the warnings about it. */
   readonly emitter: Context.Context<never>
-  /** Set if a lost run may have emitted it before, so that its deliveries are parked. */
-  readonly mayBeRepeat?: boolean
+  readonly doubt?: Doubt | undefined
+  /** What the idempotency keys of its calls derive from, in place of a random id. */
+  readonly origin?: string | undefined
 }
 
 /** Rows per statement. Databases allow a few tens of thousands of parameters. */
@@ -34,23 +41,7 @@ export const writeEvents = async (
   recipients: ReadonlyArray<Recipient>,
   now: number,
 ): Promise<void> => {
-  for (const piece of Iterable.chunksOf(events, ROWS)) {
-    await writePiece(session, piece, recipients, now)
-    await parkRepeats(session, piece)
-  }
-}
-
-const REPEAT_REASON =
-  "a repair has emitted this event, and it may have been handled before; check with the providers, then retry or cancel it"
-
-const parkRepeats = async (session: Session, events: ReadonlyArray<NewEvent>): Promise<void> => {
-  const ids = events.filter(({ mayBeRepeat }) => mayBeRepeat).map(({ id }) => id)
-  if (ids.length === 0) return
-  await session.run(
-    `update blockwatcher_action_deliveries set state = 'parked', code = 'restored', reason = ? || coalesce('. Also, ' || reason, '')
-      where event_seq in (select seq from blockwatcher_events where id in ${places(1, ids.length)})`,
-    [REPEAT_REASON, ...ids],
-  )
+  for (const piece of Iterable.chunksOf(events, ROWS)) await writePiece(session, piece, recipients, now)
 }
 
 /** Inserts a delivery for each recipient of the events that the statement `added` returns. */
@@ -64,9 +55,10 @@ const deliveriesSql = (added: string, recipients: ReadonlyArray<Recipient>): str
 
 const writePiece: typeof writeEvents = async (session, events, recipients, now) => {
   const ofRecipients = recipients.flatMap(({ type, action }) => [type, action])
-  const insert = `insert into blockwatcher_events (id, type, version, encoding, payload, tenant, traceparent, depth, created_at)
-    values ${places(events.length, 9)} returning seq, type, created_at`
-  const ofEvents = events.flatMap(({ id, type, version, payload, tenant, traceparent, depth }) => [
+  const insert = `insert into blockwatcher_events
+      (id, type, version, encoding, payload, tenant, traceparent, depth, created_at, origin, doubt)
+    values ${places(events.length, 11)} returning seq, type, created_at`
+  const ofEvents = events.flatMap(({ id, type, version, payload, tenant, traceparent, depth, origin, doubt }) => [
     id,
     type,
     version,
@@ -76,6 +68,8 @@ const writePiece: typeof writeEvents = async (session, events, recipients, now) 
     traceparent,
     depth,
     now,
+    origin ?? null,
+    doubt ?? null,
   ])
   if (recipients.length === 0) await session.all(insert, ofEvents)
   // One statement for both inserts makes up for the round trip that has found the recipients.

@@ -12,7 +12,7 @@ import { numberOf, places, type Session, type Value } from "./session.ts"
  *   expires or its process has died (runner/recovery.ts).
  * - `running` becomes `failed` when its last attempt fails, or no retry can help (runner/completer.ts).
  * - `running` becomes `parked` when it needs an operator, for example because a call's outcome is unknown, or it keeps
- *   crashing its process (runner/verdict.ts, runner/decide.ts).
+ *   crashing its process (runner/verdict.ts, runner/decide.ts, runner/repeats.ts).
  * - `parked` becomes `waiting` when a release starts that can read its payload (runner/recovery.ts).
  * - An operator makes a `failed`, `parked` or `cancelled` delivery wait again by retrying it or resolving its call, and
  *   can cancel one that is `waiting`, `failed` or `parked` (operate/commands.ts).

@@ -1,7 +1,7 @@
 import { counted } from "../../base/format.ts"
 import type { PrimaryRange } from "../../storage/operations/pruned-ranges.ts"
 
-/** Why a rewind would leave sinks with other matches than they have now, or repeat what actions did. */
+/** Why a rewind would leave sinks with other matches than they have now, or park deliveries to actions. */
 export type RewindCause = keyof typeof WORDINGS
 
 /** One way in which a rewind would change what sinks have, in the primaries (blocks) `from` to `to`. */
@@ -49,7 +49,7 @@ const WORDINGS = {
   NOT_STORED: (matches, sinks) =>
     `has matches that are no longer stored: ${matches} cannot be retracted, so ${sinks} may get them twice, or keep orphaned ones, which the command \`reconcile\` finds`,
   CALLS_REPEATED: (matches, sinks) =>
-    `reaches actions, and an action calls a provider: ${matches} will be retracted and may reach ${sinks} again, which can pay twice, unless each payout was emitted with a key, and does not depend on the order of payments`,
+    `reaches actions, and an action calls a provider: ${matches} will be retracted and may reach ${sinks} again, and their payouts without a key are then parked until you retry or cancel them`,
 } satisfies Record<string, Wording>
 
 const worded = (finding: Finding): RewindWarning => {
@@ -77,13 +77,10 @@ export const backfillAdvice = (program: string, to: number): string =>
 /** The most warnings that one text has. A network may have thousands of monitors. */
 const MAX_SHOWN = 10
 
-const repeatsCalls = ({ cause }: RewindWarning): boolean => cause === "CALLS_REPEATED"
-
 /** What a rewind to `to` says in its result and in the log, or null if its preview has no warning. */
 export const warningOfRewind = (network: string, to: number, { warnings }: RewindPreview): string | null => {
   if (warnings.length === 0) return null
-  // A repeated payout costs the most, so it is never the one that is left out.
-  const shown = warnings.toSorted((a, b) => Number(repeatsCalls(b)) - Number(repeatsCalls(a))).slice(0, MAX_SHOWN)
+  const shown = warnings.slice(0, MAX_SHOWN)
   const hidden = warnings.length - shown.length
   return [
     `network ${network} is rewound to ${to}`,
@@ -95,5 +92,5 @@ export const warningOfRewind = (network: string, to: number, { warnings }: Rewin
 }
 
 export const warningWithoutPreview = (network: string, to: number, failure: string): string =>
-  `network ${network} is rewound to ${to} without a preview, which has failed: ${failure}; a payout without a key may be ` +
-  "repeated, so check what was credited and paid for these blocks"
+  `network ${network} is rewound to ${to} without a preview, which has failed: ${failure}; ` +
+  "check what was credited and paid for these blocks"

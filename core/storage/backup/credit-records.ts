@@ -1,30 +1,29 @@
 /*
- * Finds the ledgers whose records of credits go back in a new generation. By default those records are in blockwatcher's
- * database. If the program's own tables still have the later credits, the rescan then makes them again.
+ * A new generation takes the records of runs back to the backup, so actions repeat what they have written since. That is
+ * right only if the program's tables have gone back too.
  */
+import { GENERATION, RECORDS_LOST } from "../generation.ts"
 import type { Native } from "../sqlite/native.ts"
-import { continuesBackup, wasRestoredSince } from "./lineage.ts"
-import { column } from "./sqlite-file.ts"
+import { column, counterOf } from "./sqlite-file.ts"
 
-export interface LostCreditRecords {
-  /** The actions that may have credited more than the backup knows. */
-  readonly actions: ReadonlyArray<string>
-  /** Whether the replaced database has such records, so that restoring its copy brings them back. */
-  readonly areInReplaced: boolean
+/** What shows a run that may have written. A batch of emitted events leaves only its deliveries, and `event:` is a key. */
+const RECORDS: ReadonlyArray<(schema: string) => string> = [
+  (schema) => `SELECT action, match_id FROM ${schema}.blockwatcher_applied_matches`,
+  (schema) => `SELECT delivery FROM ${schema}.blockwatcher_handled_deliveries WHERE delivery NOT LIKE 'event:%'`,
+  (schema) => `SELECT pk FROM ${schema}.blockwatcher_action_deliveries WHERE state = 'succeeded' AND match_id IS NULL`,
+]
+
+/** Whether the replaced database has the record of a run that the backup, which is `main`, lacks. */
+export const haveActionsWrittenSince = (native: Native): boolean =>
+  RECORDS.some((of) => column(native, `SELECT 1 FROM (${of("replaced")} EXCEPT ${of("main")}) LIMIT 1`).length > 0)
+
+/** Whether an earlier restore has lost records since the backup, so that the replaced database proves nothing. */
+export const wereRecordsLostSince = (native: Native): boolean => {
+  const [lostIn = 0] = column<number>(native, "SELECT value FROM replaced.counters WHERE name = ?", RECORDS_LOST)
+  return lostIn > (counterOf(native, GENERATION) ?? 0)
 }
 
-export const NO_LOST_RECORDS: LostCreditRecords = { actions: [], areInReplaced: false }
-
-const IN_BACKUP = "SELECT action, match_id FROM main.blockwatcher_applied_matches"
-const ONLY_IN_REPLACED = `SELECT action, match_id FROM replaced.blockwatcher_applied_matches EXCEPT ${IN_BACKUP}`
-
-/** Reads what a new generation of the backup, which is `main`, would lose. Call it before that generation starts. */
-export const readLostCreditRecords = (native: Native, hasReplaced: boolean): LostCreditRecords => {
-  const actionsOf = (records: string) => column(native, `SELECT DISTINCT action FROM (${records}) ORDER BY action`)
-  const isRestored = hasReplaced && wasRestoredSince(native)
-  const isContinued = hasReplaced && continuesBackup(native)
-  const later = isContinued || isRestored ? actionsOf(ONLY_IN_REPLACED) : []
-  if (later.length > 0) return { actions: later, areInReplaced: true }
-  // Only a database that has run on from the backup without a restore proves that nothing was credited since.
-  return isContinued && !isRestored ? NO_LOST_RECORDS : { actions: actionsOf(IN_BACKUP), areInReplaced: false }
-}
+export const WOULD_WRITE_AGAIN =
+  "actions have run since the backup, and a new generation would repeat their writes to your tables. Nothing was changed. " +
+  "To keep your tables as they are, keep this database, or restore a backup of it without --new-generation, and rewind the networks that must be read again. " +
+  "To take them back too, restore into a new SQLite file, or recover the whole PostgreSQL database, back that up, and restore it with --new-generation"

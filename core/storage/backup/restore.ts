@@ -1,20 +1,20 @@
 import { basename } from "node:path"
 import { Clock, Effect } from "effect"
 import { type Cursor, minCursor } from "../../model/cursor.ts"
-import { firstNumber, GENERATION, generationAt, restoredAt } from "../generation.ts"
+import { firstNumber, GENERATION, generationAt, RECORDS_LOST, restoredAt } from "../generation.ts"
 import { unknownMigration } from "../migrations/index.ts"
 import { type Native, rows } from "../sqlite/native.ts"
 import { makeRunner } from "../sqlite/queries/runner.ts"
 import { auditRestore, type Consequences, readConsequences, rereadingIn } from "./consequences.ts"
-import { type LostCreditRecords, NO_LOST_RECORDS, readLostCreditRecords } from "./credit-records.ts"
+import { haveActionsWrittenSince, wereRecordsLostSince, WOULD_WRITE_AGAIN } from "./credit-records.ts"
 import type { Database } from "./database.ts"
 import { attempt, isDamage, MaintenanceFailed } from "./error.ts"
 import { checksumHolds, isStandardInput, openablePath, workFile } from "./file.ts"
 import { continuesBackup, forgottenAfter, rolledBackAfter, wasRestoredSince } from "./lineage.ts"
 import { cancelAutoReplays, markRestored, resumeCursor, setCounter, startGeneration } from "./new-generation.ts"
 import { readWebhooksWithoutResets } from "./payment-webhooks.ts"
-import { column, counterOf, isIntact, migrationsOf, raiseLastKey, snapshot, useFile } from "./sqlite-file.ts"
-import { COUNTERS, GENERATED_KEYS } from "./tables.ts"
+import { column, counterOf, isIntact, migrationsOf, raiseLastKey, snapshot, tablesOf, useFile } from "./sqlite-file.ts"
+import { COUNTERS, GENERATED_KEYS, isForeign } from "./tables.ts"
 import { type FixedFields, type TakenOver, takeOver } from "./take-over.ts"
 import { timeOfBackup } from "./time.ts"
 
@@ -47,7 +47,8 @@ export interface Restored extends Consequences {
   readonly webhooksWithoutResets: ReadonlyArray<string>
   /** How many dead letters of payments are no longer replayed automatically. */
   readonly cancelledReplays: number
-  readonly lostCreditRecords: LostCreditRecords
+  /** Whether the program's tables may have writes whose records are lost, so that deliveries to its actions are parked. */
+  readonly losesRecords: boolean
   /** The file that holds the replaced database. */
   readonly keptAs: string | null
   /** An embedding program's tables that are in the backup and were not restored. */
@@ -87,6 +88,7 @@ interface Request {
   readonly mode: RestoreMode
   readonly fixed: FixedFields
   readonly now: number
+  readonly bringsOwnTables: boolean
 }
 
 /** The cursor after which a network started. A rewind to before it must move the start. */
@@ -97,7 +99,7 @@ const startIn = (native: Native, network: string): Cursor | null => {
 }
 
 /** Turns the copy of a backup into the restored database. */
-const prepare = (native: Native, replaced: string | null, { file, mode, fixed, now }: Request) => {
+const prepare = (native: Native, replaced: string | null, { file, mode, fixed, now, bringsOwnTables }: Request) => {
   const generation = generationAt(now)
   const { runQueries } = makeRunner(native)
   const inBackup = column(native, "SELECT id FROM networks ORDER BY id").map((id) => ({
@@ -122,7 +124,10 @@ const prepare = (native: Native, replaced: string | null, { file, mode, fixed, n
     ].filter((after) => after !== null)
     return cursors.length === 0 ? [] : [{ network: id, after: cursors.reduce(minCursor), start: startIn(native, id) }]
   })
-  const lostCreditRecords = isAllLost ? readLostCreditRecords(native, replaced !== null) : NO_LOST_RECORDS
+  const isRelated = isContinued || isSuperseded
+  if (isAllLost && isRelated && haveActionsWrittenSince(native)) throw new RangeError(WOULD_WRITE_AGAIN)
+  const areTablesBack = bringsOwnTables && tablesOf(native).some(isForeign)
+  const losesRecords = isAllLost && (isRelated ? wereRecordsLostSince(native) : !areTablesBack)
   const isNewGeneration = isAllLost || lost.length > 0
   if (isNewGeneration) {
     const last = counterOf(native, GENERATION) ?? 0
@@ -131,6 +136,7 @@ const prepare = (native: Native, replaced: string | null, { file, mode, fixed, n
     }
     const ids = lost.map(({ id }) => id)
     runQueries(startGeneration(generation, ids))
+    if (losesRecords) runQueries(setCounter(RECORDS_LOST, generation))
     for (const name of COUNTERS) runQueries(setCounter(name, firstNumber(generation)))
     for (const { table } of GENERATED_KEYS) raiseLastKey(native, table, firstNumber(generation))
   }
@@ -153,7 +159,7 @@ const prepare = (native: Native, replaced: string | null, { file, mode, fixed, n
     ...consequences,
     webhooksWithoutResets: readWebhooksWithoutResets(native),
     cancelledReplays,
-    lostCreditRecords,
+    losesRecords: losesRecords && column(native, "SELECT 1 FROM blockwatcher_known_actions LIMIT 1").length > 0,
     isUnsafeMove: hasOwners && takenOver === null && !isAllLost,
   }
 }
@@ -174,7 +180,8 @@ export const restore = Effect.fnUntraced(function* (
   const prepared = yield* Effect.gen(function* () {
     const replaced = target.state === "readable" ? (yield* unpack(keepAs, place)).work : null
     const { native } = yield* useFile(work)
-    return yield* attempt(`restore ${file}`, () => prepare(native, replaced, { file, mode, fixed, now }))
+    const request = { file, mode, fixed, now, bringsOwnTables: target.bringsOwnTables === true }
+    return yield* attempt(`restore ${file}`, () => prepare(native, replaced, request))
   }).pipe(Effect.scoped)
   // Another restore in the same second would start the same generation.
   if (prepared.isNewGeneration) yield* Effect.sleep(restoredAt(generation) + 1 - (yield* Clock.currentTimeMillis))

@@ -36,6 +36,7 @@ export const ACTION_RECORD_TABLES = [
   "blockwatcher_runs",
   "blockwatcher_applied_matches",
   "blockwatcher_known_actions",
+  "blockwatcher_retracted_payments",
 ]
 
 export const AUDIT_TABLE = "blockwatcher_audit"

@@ -22,6 +22,9 @@ export const EventEntity = defineEntity({
     network: p.text().nullable(),
     primaryPos: p.bigint("number").fieldName("primary_pos").nullable(),
     emission: p.text().nullable(),
+    /** What idempotency keys derive from in place of `id`, and why it may be a repeat (`actions/runner/repeats.ts`). */
+    origin: p.text().nullable(),
+    doubt: p.text().nullable(),
   },
 })
 
@@ -50,6 +53,22 @@ export const ActionDeliveryEntity = defineEntity({
     settledAt: p.bigint("number").fieldName("settled_at").nullable(),
     heldKey: p.text().fieldName("held_key").nullable(),
     awaitedKey: p.text().fieldName("awaited_key").nullable(),
+    /** 1 if 0.12.0 or an earlier release has stored it, whose idempotency keys derive from `pk`. */
+    hasRowKey: p.integer().fieldName("has_row_key").nullable(),
+    /** The generation in which it was last parked as a possible repeat. */
+    doubtedIn: p.bigint("number").fieldName("doubted_in").nullable(),
+  },
+})
+
+/** The first retraction of a payment that an action has got (`retracted-payments.ts`). */
+export const RetractedPaymentEntity = defineEntity({
+  name: "RetractedPayment",
+  tableName: "blockwatcher_retracted_payments",
+  properties: {
+    subject: p.text().primary(),
+    action: p.text().primary(),
+    matchId: p.text().fieldName("match_id"),
+    deliveryPk: p.bigint("number").fieldName("delivery_pk"),
   },
 })
 

@@ -149,8 +149,11 @@ export const ActionDeliveryType = builder.objectRef<ShownDelivery>("ActionDelive
         "`call_diverged` (the run did " +
         "not repeat the recorded calls; fix the action, then retry it), `call_refused` (the action did not " +
         "handle a provider's refusal; retry or cancel it), " +
-        "`crashed` (its runs kept ending their process; fix the action, then retry it), `restored` (it may have run after the backup " +
-        "that was restored; check with the providers, then retry or cancel it).",
+        "`crashed` (its runs kept ending their process; fix the action, then retry it), " +
+        "`returned` (its payment has returned after a reorg or rewind, so it may repeat a payout), " +
+        "`restored` (it may have called a provider before a restore or repair), " +
+        "`records_lost` (the program's tables may have its writes from before a restore). " +
+        "For the last three, `reason` says what to check, and what to do then.",
     }),
     reason: t.string({
       nullable: true,

@@ -20,7 +20,7 @@ const RewindCauseType = builder.enumType("RewindCause", {
     BEFORE_EFFECTIVE_FROM: { description: "The monitor reads blocks from before it took effect." },
     LIST_GREW: { description: "Values of a list count in blocks from before they were added." },
     NOT_STORED: { description: "Matches were pruned, so they cannot be retracted and may be sent twice." },
-    CALLS_REPEATED: { description: "Actions handle the matches again, and may repeat a payout that has no key." },
+    CALLS_REPEATED: { description: "Actions handle the matches again, and payouts without a key are parked." },
   } satisfies Record<RewindCause, unknown>,
 })
 

@@ -35,7 +35,7 @@ const paying = (repeat: "keyed" | "never" | "safe") =>
   })
 
 it.each(["keyed", "never", "safe"] as const)(
-  "a rewind repeats only the payout without a key, and its preview warns unless the call is safe (%s)",
+  "a rewind parks only the payout without a key, and its preview says so, unless the call is safe (%s)",
   async (repeat) => {
     const paid: Array<string> = []
     await using app = await startTest(
@@ -45,7 +45,7 @@ it.each(["keyed", "never", "safe"] as const)(
     await app.chain.mine(2)
     await app.chain.emit(deposits, { args: { from: BOB, to: ALICE, value: 5n } })
     const { warnings } = await app.resources.previewRewind("eth", endOf(1))
-    const text = expect.stringMatching(/sink actions again.*can pay twice.*key/)
+    const text = expect.stringMatching(/sink actions again.*without a key.*parked/)
     expect(warnings).toMatchObject(repeat === "safe" ? [] : [{ cause: "CALLS_REPEATED", matches: 1, text }])
 
     // Without the pause, the match could return before it is reverted.
@@ -56,9 +56,36 @@ it.each(["keyed", "never", "safe"] as const)(
       async () => (await app.actions.count({ action: "deposits", state: "succeeded" })) === 2,
     )
     await app.resources.resumeNetwork("eth")
-    await until("it is applied again", async () => paid.length >= 3)
-    await app.settled()
-    expect(paid.toSorted()).toEqual(["keyed", "plain", "plain"])
+    await until("it is applied again", async () => (await app.actions.count({ action: "pay" })) === 3)
+    const state = repeat === "safe" ? "succeeded" : "parked"
+    await until("it has ended", async () => (await app.actions.list({ action: "pay" })).deliveries[2]!.state === state)
+    expect(paid.toSorted()).toEqual(repeat === "safe" ? ["keyed", "plain", "plain"] : ["keyed", "plain"])
+  },
+)
+
+it.each([
+  { confirmations: 0, parked: 1 },
+  { confirmations: 3, parked: 0 },
+])(
+  "a reorg parks the payout of a moved transfer without a payment only if it was applied (%o)",
+  async ({ confirmations, parked }) => {
+    const transfers = evmEvent({ ...TRANSFERS, id: "transfers" })
+    const reward = Action.whileStanding({
+      on: transfers,
+      confirmations,
+      apply: async ({ emit }) => void (await emit(Noted, { text: "reward" })),
+      revert: () => {},
+    })
+    const paid: Array<string> = []
+    await using app = await startTest(
+      { ...programWith(), actions: [reward, paying("keyed")] },
+      { providers: { "bank.payout": (text: string) => paid.push(text) } },
+    )
+    await app.chain.emit(transfers, { args: { from: BOB, to: ALICE, value: 5n } })
+    // A step of the test kit fails if it leaves a delivery parked.
+    await Promise.allSettled([app.chain.include(await app.chain.reorganise(1))])
+    if (confirmations > 0) await app.chain.mine(confirmations)
+    expect([paid, await app.actions.count({ state: "parked" })]).toEqual([["reward"], parked])
   },
 )
 

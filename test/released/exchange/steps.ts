@@ -96,7 +96,10 @@ export const fillExchange = Effect.fnUntraced(function* (
 
 /** Waits for a state. Meanwhile it retries what a restore parks, which happens only when a delivery's turn comes. */
 const retryUntil = ({ ask, look }: Exchange, what: string, holds: (state: State) => boolean) => {
-  const retry = ask(`mutation { retryActionDeliveries(state: PARKED, code: "restored") { changed } }`)
+  const retry = ask(`mutation {
+    calls: retryActionDeliveries(state: PARKED, code: "restored") { changed }
+    writes: retryActionDeliveries(state: PARKED, code: "records_lost") { changed }
+  }`)
   return waitFor(what, Effect.andThen(retry, look), holds, PATIENCE_MS)
 }
 

@@ -66,17 +66,8 @@ function* describePaymentWebhooks({
   }
 }
 
-function* describeLostRecords({ lostCreditRecords, keptAs }: Restored): Iterable<string> {
-  const { actions, areInReplaced } = lostCreditRecords
-  if (actions.length === 0) return
-  yield `Warning: the records of what these actions have credited are back to their state in the backup: ${actions.join(", ")}.`
-  yield "  Their apply will run again for later deposits. Before you start the server, check that it skips a payment whose id is"
-  yield "  already in your table, or else recover your tables to the backup's time. Otherwise those deposits are credited twice."
-  if (areInReplaced) yield `  The later records are still in ${keptAs}. To get them back, restore that file.`
-}
-
 const REWIND_REPEATS =
-  "  A rewind also repeats what receivers and actions did for all later matches, so a payout without a key is paid twice. Try it with --dry-run first."
+  "  A rewind also repeats what receivers and actions did for all later matches. Try it with --dry-run first."
 
 export const describeTime = (time: string): string =>
   `The backup's time is ${time}. Later changes may be missing from it.`
@@ -104,7 +95,6 @@ export function* describeRestore(restored: Restored): Iterable<string> {
   if (leftOut.length > 0) yield `Tables of other programs were not restored: ${leftOut.join(", ")}.`
   yield* describeConsequences(restored)
   yield* describePaymentWebhooks(restored)
-  yield* describeLostRecords(restored)
   for (const { network, after, start } of forgotten) {
     yield `Warning: since the backup, a rewind, reorg or reset has made receivers undo the matches of ${network} from block ${nextOf(after)} on.`
     yield `  To deliver them again, start the server and run: ${rewindCommand(network, after, start)}`
@@ -132,4 +122,6 @@ export function* describeRestore(restored: Restored): Iterable<string> {
   yield `  that gets no reset${takenOver === null ? "" : ", for the networks that read again"}. The server then sends again every alert that is firing.`
   yield "  Feed subscribers get the error STALE_POSITION when they resume. Those that use `follow` get a reset instead, and continue."
   yield '  Deliveries to actions that could repeat a provider call, such as a payout, are parked with the code "restored" until you retry or cancel them.'
+  if (restored.losesRecords)
+    yield '  Your tables may have later credits. So without an event store of your own, all earlier deliveries to actions are parked with the code "records_lost".'
 }

@@ -1,4 +1,4 @@
-/* A restore can take back the records of credits while the program's tables keep them. The rescan then credits again. */
+/* A restore can take back the records of credits while the program's tables keep them. The report says so. */
 import { assert, it } from "@effect/vitest"
 import { Context, Effect, Layer, Schema } from "effect"
 import { Action, Actions, Blockwatcher, Match } from "../../../../core/index.ts"
@@ -10,7 +10,7 @@ import { describeEachDatabase } from "../../../support/suites/databases.ts"
 import { waitFor } from "../../../support/wait.ts"
 import { backUp, newPath, onNewPostgres, onSqlite, type TestDatabase } from "./databases.ts"
 
-const WARNING = /^Warning: .*records.*: credit\.\n.*Before you start/m
+const WARNING = /parked with the code "records_lost"/
 
 const credit = Action.whileStanding({
   name: "credit",
@@ -39,7 +39,7 @@ const reportOf = (database: TestDatabase, file: string, mode: RestoreMode) =>
 describeEachDatabase("a restore on %s", (name) => {
   const newDatabase = name === "SQLite" ? Effect.map(newPath, onSqlite) : onNewPostgres
 
-  it.live("warns if, and only if, it may have lost the record of a credit", () =>
+  it.live("tells of parked deliveries if, and only if, it may have lost the record of a credit", () =>
     Effect.gen(function* () {
       const database = yield* newDatabase
       const feed = new ScriptedFeed()
@@ -56,17 +56,9 @@ describeEachDatabase("a restore on %s", (name) => {
       // Someone has started the program on an empty database. That has none of the lost records, so it is no way back.
       const recreated = yield* newDatabase
       yield* Effect.scoped(Layer.build(Blockwatcher.layer({ storage: recreated.storage })))
-      const overRecreated = yield* reportOf(recreated, older, "auto")
-      assert.match(overRecreated, WARNING)
-      assert.notInclude(overRecreated, "records are still in")
-
-      const report = yield* reportOf(database, older, "new-generation")
-      assert.match(report, WARNING)
-      assert.match(yield* reportOf(database, older, "new-generation"), WARNING)
-
-      // After the printed way back, the same restore has the same records to lose again.
-      yield* restore(database, /records are still in (\S+)\. /.exec(report)![1]!, "auto")
-      assert.include(yield* reportOf(database, older, "new-generation"), "records are still in")
+      assert.match(yield* reportOf(recreated, older, "auto"), WARNING)
+      assert.match(yield* reportOf(recreated, older, "new-generation"), WARNING)
+      assert.match((yield* Effect.flip(restore(database, older, "new-generation"))).message, /Nothing was changed/)
     }),
   )
 })

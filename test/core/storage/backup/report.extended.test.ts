@@ -112,7 +112,7 @@ it.live("a new generation names the backfill and the pause that it ends, but no 
     assert.include(report, "have ended unfinished: monitors/history.")
     assert.include(report, "No longer paused: networks/main.")
     assert.include(report, "repeat that rewind")
-    assert.match(report, /A rewind .* repeats .* payout/)
+    assert.match(report, /A rewind .* repeats .* --dry-run/)
     assert.notInclude(report, "silence")
     const [checkpoint] = sql(file, "SELECT max(checkpoint_at) AS at FROM pipelines")
     assert.isAtLeast(Date.parse(/time is (\S+Z)/.exec(report)![1]!), Number(checkpoint!["at"]))

@@ -148,7 +148,7 @@ describeEachDatabase("a restore on %s", (name) => {
         const relay = Action.make({ name: "pay", on: Match.of("all", Schema.Unknown), run: async () => ++calls })
         const runtime = yield* start(database, [payer === "this" ? action : relay])
         const [parked] = (yield* until(runtime, "parked", 1)).deliveries
-        assert.deepStrictEqual([parked!.code, calls], ["restored", 6])
+        assert.deepStrictEqual([parked!.code, calls], ["records_lost", 6])
         yield* Context.get(runtime, Actions).retry(parked!.id)
         yield* until(runtime, "succeeded", 6)
         assert.strictEqual(calls, 7)

@@ -42,6 +42,8 @@ const RISKS: Readonly<Record<string, string>> = {
     "Another action or monitor got the same event. If that is this one under another name, a retry repeats its work.",
   unknown_action: "If the action was renamed, it may have handled this event under its new name.",
   restored: "It may have run after the backup was made, and the records of those calls are lost.",
+  returned: "Its payment has returned after a reorg or rewind, and an earlier delivery may have paid for it.",
+  records_lost: "It may have run after the backup was made, and your tables may still have what it wrote.",
   crashed: "Its runs were cut off, perhaps after a payment that no call records. It may also end the process again.",
 }
 

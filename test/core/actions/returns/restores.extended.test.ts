@@ -1,0 +1,110 @@
+/* With default settings, a restore neither pays nor credits twice. */
+import { assert } from "@effect/vitest"
+import { Effect } from "effect"
+import { restore } from "../../../../core/storage/backup/restore.ts"
+import { transfer } from "../../../support/scripted-network.ts"
+import { describeEachDatabase } from "../../../support/suites/databases.ts"
+import { backUp } from "../../storage/backup/databases.ts"
+import { amountOf, Deposit, emitOwed, emitReserved, Owed, Reserved, testOn } from "./exchange.ts"
+
+describeEachDatabase("a restore on %s", (name) => {
+  const test = testOn(name)
+
+  for (const isKeyed of [true, false]) {
+    test(`repeats the writes, and parks the payout with its old key (keyed: ${isKeyed})`, function* (exchange) {
+      const { feed, start, credit, book, pay, runUntil, backUpAll, payments } = exchange
+      const ledger = credit((emit, event) => emit(Owed, amountOf(event), isKeyed ? { key: `${amountOf(event)}` } : {}))
+      const lineup = [ledger, book("reserve", Owed, -1, emitReserved), pay(Reserved)]
+      feed.append([transfer(1)])
+      yield* runUntil(3, lineup)
+      const restoreAll = yield* backUpAll
+      feed.append([transfer(100)])
+      yield* Effect.andThen(runUntil(6, lineup), restoreAll)
+      const { settled, parked, retry } = yield* start(lineup)
+      assert.deepEqual(yield* settled(6), { balance: 0, paid: [1, 100], parked: ["pay restored"] })
+      assert.include((yield* parked)[0]!.reason!, [...payments.keys()][1]!)
+      assert.deepEqual(yield* retry, { balance: 0, paid: [1, 100], parked: [] })
+
+      feed.append([{ ...transfer(7), time: Date.now() + 1 }])
+      assert.deepEqual(yield* settled(9), { balance: 0, paid: [1, 7, 100], parked: [] })
+    })
+  }
+
+  test("parks the call of an Action.make on a monitor with its old key", function* (exchange) {
+    const { feed, start, pay, runUntil, backUpAll, payments } = exchange
+    feed.append([transfer(1)])
+    yield* runUntil(1, [pay(Deposit)])
+    const restoreAll = yield* backUpAll
+    feed.append([transfer(100)])
+    yield* Effect.andThen(runUntil(2, [pay(Deposit)]), restoreAll)
+    const { settled, parked, retry } = yield* start([pay(Deposit)])
+    assert.deepInclude(yield* settled(2), { paid: [1, 100], parked: ["pay restored"] })
+    assert.include((yield* parked)[0]!.reason!, [...payments.keys()][1]!)
+    assert.deepInclude(yield* retry, { paid: [1, 100], parked: [] })
+  })
+
+  test("pays another customer's withdrawal that has a lost serial number", function* (exchange) {
+    const { start, pay, runUntil, backUpAll } = exchange
+    const withdraw = Effect.fnUntraced(function* (amount: number) {
+      const { actions, settled } = yield* start([pay(Owed)])
+      yield* actions.emit(Owed, amount, { key: "57" })
+      return yield* settled(1)
+    }, Effect.scoped)
+    yield* runUntil(0, [pay(Owed)])
+    const restoreAll = yield* backUpAll
+    yield* Effect.andThen(withdraw(10), restoreAll)
+    assert.deepInclude(yield* withdraw(25), { paid: [10, 25], parked: [] })
+  })
+
+  test("of the program's tables too gives every credit again", function* (exchange) {
+    const { feed, credit, pay, runUntil, backUpAll } = exchange
+    const lineup = [credit(), pay(Owed)]
+    feed.append([transfer(1)])
+    yield* runUntil(1, lineup)
+    const restoreAll = yield* backUpAll
+    feed.append([transfer(100)])
+    yield* Effect.andThen(runUntil(2, lineup), restoreAll)
+    assert.deepEqual(yield* runUntil(2, lineup), { balance: 101, paid: [], parked: [] })
+  })
+
+  test("refuses a new generation while the program's tables stay current", function* (exchange) {
+    const { feed, credit, runUntil, database } = exchange
+    feed.append([transfer(1)])
+    yield* runUntil(1, [credit()])
+    const file = yield* backUp(database())
+    feed.append([transfer(100)])
+    yield* runUntil(2, [credit()])
+    const { message } = yield* Effect.flip(restore(database(), file, "new-generation"))
+    assert.match(message, /Nothing was changed.*without --new-generation.*take them back too/)
+    yield* restore(database(), file, "auto")
+    feed.append([transfer(1_000)])
+    assert.deepEqual(yield* runUntil(3, [credit()]), { balance: 1_101, paid: [], parked: [] })
+  })
+
+  test("without the records parks earlier deposits, also after a second restore", function* (exchange) {
+    const { feed, start, credit, pay, runUntil, database, loseRecords } = exchange
+    const lineup = [credit(emitOwed), pay(Owed)]
+    feed.append([transfer(1)])
+    yield* runUntil(2, lineup)
+    const file = yield* backUp(database())
+    feed.append([transfer(100)])
+    yield* Effect.andThen(runUntil(4, lineup), loseRecords)
+    feed.append([transfer(20)])
+    const waiting = { balance: 101, paid: [1, 100], parked: ["credit records_lost", "credit records_lost"] }
+    for (const mode of ["auto", "new-generation"] as const) {
+      yield* restore(database(), file, mode)
+      assert.deepEqual(yield* runUntil(4, lineup), waiting)
+    }
+
+    const { actions, settled, parked, retry } = yield* start(lineup)
+    const [credited, missing] = yield* parked
+    assert.include(credited!.reason!, `actions repair credit ${credited!.matchId} --by-hand`)
+    yield* actions.repair("credit", { matches: [credited!.matchId!], byHand: true })
+    yield* actions.retry(missing!.id)
+    assert.deepEqual(yield* settled(), { balance: 121, paid: [1, 100], parked: ["pay restored"] })
+    assert.deepEqual(yield* retry, { balance: 121, paid: [1, 20, 100], parked: [] })
+
+    feed.append([{ ...transfer(7), time: Date.now() + 1 }])
+    assert.deepEqual(yield* settled(8), { balance: 128, paid: [1, 7, 20, 100], parked: [] })
+  })
+})
