@@ -3,6 +3,7 @@ import { backgroundJob } from "../../../core/plugin/background-job.ts"
 import type { Address } from "viem"
 import { announceReorg } from "../../http/graphiql-countdown.ts"
 import { DevnetError } from "../error.ts"
+import { onChainPort } from "../port.ts"
 import { TOKEN_ADDRESS } from "../token.ts"
 import { movesOf } from "../traffic.ts"
 import { FAULT_KINDS } from "./catalog.ts"
@@ -31,10 +32,11 @@ export interface SimulatedOptions {
   readonly seed: number
   /** The time between blocks. Default 1000. */
   readonly blockMs?: number
+  /** The port of the first node. By default it is 8545, or a free port if that one is in use. */
+  readonly chainPort?: number | undefined
 }
 
 const CHAIN_ID = 31_337 as const
-const USUAL_PORT = 8545
 const NODES = 3
 
 /** The number of blocks that are kept. It is a few hours' worth, which bounds the memory of a long-running devnet. */
@@ -132,8 +134,7 @@ const keepMining = Effect.fnUntraced(function* (
 
 /**
  * Starts an in-memory chain with the devnet's token, traffic and reorganisations, until the scope closes. Three nodes
- * serve it over HTTP and WebSocket. The seed determines their faults, and every change is logged. The first node
- * listens on 127.0.0.1:8545, or on a free port if that one is in use.
+ * serve it over HTTP and WebSocket. The seed determines their faults, and every change is logged.
  */
 export const startSimulatedDevnet: (
   options: SimulatedOptions,
@@ -148,7 +149,7 @@ export const startSimulatedDevnet: (
   })
   const seeded = EffectRandom.withSeed(options.seed)
   yield* seeded(Effect.repeat(mine(chain), { times: FIRST_BLOCKS - 1 }))
-  const first = yield* startNode(chain, USUAL_PORT).pipe(Effect.catchTag("DevnetError", () => startNode(chain, 0)))
+  const first = yield* onChainPort(options.chainPort, (port) => startNode(chain, port))
   const others = yield* Effect.replicateEffect(startNode(chain, 0), NODES - 1)
   const nodes = [first, ...others]
   yield* Effect.forkScoped(seeded(keepMining(chain, mischiefOf(nodes, options), options)))

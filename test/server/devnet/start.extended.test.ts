@@ -21,7 +21,7 @@ const earlyOutput = Effect.fnUntraced(function* (flags: ReadonlyArray<string>, {
 describe("the demo's first line", () => {
   it.live("comes before any package is loaded", () =>
     Effect.gen(function* () {
-      for (const flags of [[], ["--faults=all", "--simulated", "--seed", "7"]])
+      for (const flags of [[], ["--chain-port", "9545"], ["--faults=all", "--simulated", "--seed", "7"]])
         assert.match(yield* earlyOutput(flags), /^Starting the demo.*\n$/)
     }),
   )

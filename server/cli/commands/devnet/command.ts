@@ -6,6 +6,7 @@ import type { Match, SinkEvent } from "../../../../core/model/sink-event.ts"
 import { QuietRollbacks } from "../../../../core/runtime/network/rollback-log.ts"
 import { LogSinkWriter } from "../../../../plugins/sinks/log/writer.ts"
 import { earlyBuildLayer } from "../../../console/build.ts"
+import { USUAL_PORT } from "../../../devnet/address.ts"
 import type { DevnetError } from "../../../devnet/error.ts"
 import type { SimulatedOptions } from "../../../devnet/simulated/devnet.ts"
 import { type Environment, type EnvironmentDefaults, readEnvironment } from "../../../environment.ts"
@@ -77,6 +78,12 @@ const flags = {
     Flag.withDescription("With --simulated: the random seed for the faults. By default one is chosen and logged."),
     Flag.optional,
   ),
+  chainPort: Flag.Int("chain-port").pipe(
+    Flag.withDescription(
+      `The port of the chain's node; 0 picks a free one. By default it is ${USUAL_PORT}, or a free one if that is in use.`,
+    ),
+    Flag.optional,
+  ),
 }
 
 /**
@@ -93,10 +100,10 @@ const loadLedger = Effect.fnUntraced(function* ({ seedsDir, database }: Environm
   return ledgerOn(network.input as NetworkInput)
 })
 
-const startReal = Effect.fnUntraced(function* (hasLedger: boolean) {
-  const { startDevnet } = yield* Effect.promise(() => import("../../../devnet/devnet.ts"))
+const startReal = Effect.fnUntraced(function* (hasLedger: boolean, chainPort: number | undefined) {
+  const { REORG_PERIOD, startDevnetThatReorganises } = yield* Effect.promise(() => import("../../../devnet/devnet.ts"))
   const { makeTrial } = yield* Effect.promise(() => import("./trial.ts"))
-  const chain = yield* startDevnet
+  const chain = yield* startDevnetThatReorganises(REORG_PERIOD, chainPort)
   return {
     urls: [chain.url],
     token: chain.token,
@@ -164,10 +171,13 @@ const shortOutput = Layer.effect(
   }),
 )
 
-export const devnet = Command.make("devnet", flags, ({ simulated, faults, seed }) =>
+export const devnet = Command.make("devnet", flags, ({ simulated, faults, seed, chainPort: chosenPort }) =>
   Effect.gen(function* () {
     if (!simulated && (Option.isSome(faults) || Option.isSome(seed)))
       return yield* new CommandFailed({ reason: "--faults and --seed go with --simulated" })
+    const chainPort = Option.getOrUndefined(chosenPort)
+    if (chainPort !== undefined && (chainPort < 0 || chainPort > 65_535))
+      return yield* new CommandFailed({ reason: "--chain-port must be from 0 to 65535" })
     const environment = withLinks(
       yield* readEnvironment(defaultsWith(simulated ? "server/devnet/simulated/seeds" : "seeds")),
     )
@@ -178,8 +188,9 @@ export const devnet = Command.make("devnet", flags, ({ simulated, faults, seed }
       ? startSimulated({
           faults: Option.getOrElse(faults, () => "some" as const),
           seed: Option.getOrElse(seed, () => Math.floor(Math.random() * 1_000_000)),
+          chainPort,
         })
-      : startReal(ledger !== null)
+      : startReal(ledger !== null, chainPort)
     const urlVariables = ConfigProvider.fromUnknown(
       Object.fromEntries(node.urls.map((url, i) => [DEVNET_URLS[i]!, url])),
     )

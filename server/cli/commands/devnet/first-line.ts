@@ -7,9 +7,13 @@ const LOG_FORMAT = "BLOCKWATCHER_LOG_FORMAT"
 
 const SIMULATION_FLAGS = /^(?:(?:--simulated|--faults[ =](?:none|some|all)|--seed[ =]\d+)(?: |$))+$/
 
+const CHAIN_PORT = /(?:^| )--chain-port[ =]\d+(?= |$)/
+
 /** Whether these flags are known to start the demo. Any others may ask for help, or be a mistake. */
-const startsDemo = (flags: ReadonlyArray<string>): boolean =>
-  flags.length === 0 || (flags.includes("--simulated") && SIMULATION_FLAGS.test(flags.join(" ")))
+const startsDemo = (flags: ReadonlyArray<string>): boolean => {
+  const others = flags.join(" ").replace(CHAIN_PORT, "").trim()
+  return others === "" || (flags.includes("--simulated") && SIMULATION_FLAGS.test(others))
+}
 
 /** Says that the demo is starting. In a JSON log that is an entry, as with `printText`, so that every line parses. */
 export const printFirstLine = (flags: ReadonlyArray<string>): void => {
