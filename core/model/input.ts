@@ -1,4 +1,5 @@
 /* Definitions as a program writes them. Unlike JSON, they may hold a bigint wherever an integer is. */
+import type { Config } from "effect"
 import { MAX_NESTING } from "./nesting.ts"
 
 /** `T`, in which every number may also be a bigint. */
@@ -44,15 +45,17 @@ type Meant<Given, Expected> = [Fitting<Given, Expected>] extends [never] ? Expec
 
 type UnknownKeys<Given, Expected> = unknown extends Expected | Given
   ? never
-  : Given extends ReadonlyArray<infer Item>
-    ? UnknownKeys<Item, ItemsOf<Expected>>
-    : Given extends object
-      ? {
-          [K in keyof Given]-?: `${K & (string | number)}` extends KeysOf<Meant<Given, Expected>>
-            ? UnknownKeys<Given[K], ValuesAt<Expected, K>>
-            : K
-        }[keyof Given]
-      : never
+  : Given extends Config.Config<unknown>
+    ? never
+    : Given extends ReadonlyArray<infer Item>
+      ? UnknownKeys<Item, ItemsOf<Expected>>
+      : Given extends object
+        ? {
+            [K in keyof Given]-?: `${K & (string | number)}` extends KeysOf<Meant<Given, Expected>>
+              ? UnknownKeys<Given[K], ValuesAt<Expected, K>>
+              : K
+          }[keyof Given]
+        : never
 
 /**
  * A parameter's type that infers `Given`. TypeScript allows unknown keys in what it infers, so with any mistake this is

@@ -207,6 +207,9 @@ const putMonitors = async (em: EntityManager, monitors: ReadonlyArray<StoredMoni
     // Ignore it if the monitor was disabled, because it has missed events since.
     const continued = isSameRevision && isEnabled(before.definition) ? before : null
     const from = definition.enabled && continued !== null ? progressOf(continued).effectiveFrom : effectiveFrom
+    // A new monitor has missed all blocks so far. Those that an edited one has missed mean nothing on another network.
+    const missed: { readonly missedFrom?: number | null | undefined; readonly missedTo?: number | null | undefined } =
+      before === null ? { missedFrom: 0 } : before.network === definition.network ? before : {}
     rows.set(definition.id, {
       id: definition.id,
       network: definition.network,
@@ -216,6 +219,8 @@ const putMonitors = async (em: EntityManager, monitors: ReadonlyArray<StoredMoni
       effective_primary: from?.primary ?? null,
       effective_secondary: from?.secondary ?? null,
       skipped: (continued === null ? skipped && JSON.stringify(skipped) : continued.skipped) ?? null,
+      missed_from: missed.missedFrom ?? null,
+      missed_to: missed.missedTo ?? from?.primary ?? null,
     })
   }
   await upsert(em, "monitors", "id", [...rows.values()])

@@ -50,6 +50,7 @@ export const makeFilterWatch = Effect.fnUntraced(function* (catalog: Catalog, sy
     if (problem !== null && problem !== before) {
       const message = `${problem}. The subscription stays open, but gets nothing new until that changes.`
       subscriber.listener.onWarning?.({ code: "NOT_FOUND", message })
+      if (subscriber.filter.monitor !== undefined) subscriber.listener.onMissingMonitor?.(subscriber.filter.monitor)
     }
     return subscriber.filter.confinement === undefined ? problem : null
   }

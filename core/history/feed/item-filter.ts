@@ -17,6 +17,8 @@ type Severities = NonNullable<MatchFilter["severity"]>
 /** A request's filter, in storage's terms. */
 export interface ItemFilter extends TokenScope {
   readonly monitor?: string
+  /** Only the items of these monitors. */
+  readonly monitors?: ReadonlySet<string>
   readonly kinds: ReadonlyArray<"match" | "retracted">
   /** Whether a trim is also a gap in a network for which the reader has no position yet. */
   readonly strict?: boolean
@@ -64,5 +66,6 @@ export const wouldShow = (filter: ItemFilter, network: string, item: ItemOrTrim)
   (filter.network === undefined || filter.network === network) &&
   (filter.monitor === undefined || filter.monitor === item.monitor) &&
   (filter.confinement?.monitors.has(item.monitor) ?? true) &&
+  (filter.monitors?.has(item.monitor) ?? true) &&
   filter.kinds.includes(item.kind) &&
   (filter.selects?.(network, item) ?? true)

@@ -3,6 +3,7 @@ import type { Cursor } from "../../model/cursor.ts"
 import type { JsonObject } from "../../model/fields.ts"
 import type { Severity } from "../../model/message.ts"
 import type { CheckpointView, MatchView } from "../../definitions/views.ts"
+import type { MissingHistory } from "./missing-history.ts"
 
 /** An item of the feed: a match, the retraction of a match, or a network's new checkpoint. `_tag` says which. */
 export type FeedItem<Event = JsonObject> = MatchEmitted<Event> | MatchRetracted | CheckpointAdvanced
@@ -58,12 +59,15 @@ export interface FeedRequest {
   readonly strict?: boolean
   /** @internal The only monitors that the reader may know of, with their networks. */
   readonly confinedTo?: ReadonlyArray<string>
-  /** @internal Marks the positions as this monitor's, and refuses a position that is marked as another's. */
-  readonly positionsOf?: string
+  /**
+   * @internal The monitors of a `Feed.stream`. Only their items are shown, the positions are marked as theirs, and a
+   * position that was saved without one of them is refused.
+   */
+  readonly positionsOf?: ReadonlyArray<string>
 }
 
 /** The match that a retraction undid. */
-export type RetractedMatch = MatchView & Pick<MatchEmitted, "emissionCursor">
+export type RetractedMatch = MatchView & Partial<Pick<MatchEmitted, "emissionCursor" | "late">>
 
 /** Why a subscription gets nothing new: the monitor or network that it names does not exist. */
 export interface FeedWarning {
@@ -77,6 +81,10 @@ export interface FeedListener {
   readonly onStart?: (position: string) => void
   /** Called when the stream starts with a problem, and whenever another arises. */
   readonly onWarning?: (warning: FeedWarning) => void
+  /** @internal Called with each warning about a monitor. */
+  readonly onMissingMonitor?: (monitor: string) => void
+  /** @internal Called if a `Feed.stream` from the beginning turns out to be incomplete, before any further item. */
+  readonly onMissingHistory?: (error: MissingHistory) => void
 }
 
 export interface MatchFilter {

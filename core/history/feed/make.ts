@@ -1,4 +1,4 @@
-import { Effect, Stream, Struct } from "effect"
+import { Effect, Schedule, Stream, Struct } from "effect"
 import type { StorageError } from "../../storage/error.ts"
 import { generationsOf } from "../../storage/generation.ts"
 import { type MatchReference, Storage } from "../../storage/storage.ts"
@@ -22,10 +22,11 @@ import type {
 } from "./item.ts"
 import { LiveLog } from "./live-log.ts"
 import { deliveriesOf, findMatch, matchesInPrimary, silencesOf } from "./lookups.ts"
-import { markedFor, ofAnotherMonitor } from "./monitor-mark.ts"
+import { historyOf, MissingHistory } from "./missing-history.ts"
+import { awaitsBackfill, markedFor, ofOtherMonitors } from "./monitor-mark.ts"
 import { alertsPage } from "./open-alerts.ts"
 import { type ItemFilter, itemFilter } from "./item-filter.ts"
-import { aheadOf, decodePosition, encodePosition, newestOf, OLDEST } from "./position.ts"
+import { aheadOf, BEGINNING, decodePosition, encodePosition, newestOf, OLDEST } from "./position.ts"
 import { oldestOf, stalenessWithResets, withNarrowWaivers, withWaiversOfPaging } from "./staleness.ts"
 import { matchHistory } from "./match-history.ts"
 import { runPoller, runReader } from "./reader.ts"
@@ -94,28 +95,64 @@ export const makeFeed = Effect.fnUntraced(function* (limits: FeedLimits, definit
           loadRevisions,
         )
 
-  /** Where a subscription begins, or why it cannot. */
-  const startOf = Effect.fnUntraced(function* ({ after = null, positionsOf }: FeedRequest, filter: ItemFilter) {
+  /** Returns the history of each of these monitors that may yet turn out to be incomplete. Reports one that is. */
+  const checkHistories = Effect.fnUntraced(function* (monitors: ReadonlyArray<string>, listener: FeedListener) {
+    const unsettled = new Map<string, "undecided" | "backfilling">()
+    for (const monitor of monitors) {
+      const history = yield* Effect.catchTag(historyOf(catalog, monitor), "MissingHistory", Effect.succeed)
+      if (history instanceof MissingHistory) listener.onMissingHistory?.(history)
+      else if (history !== "complete") unsettled.set(monitor, history)
+    }
+    return unsettled
+  }, withStorage)
+
+  /** Checks these monitors with each pull and once a second, until their histories are settled or the scope closes. */
+  const watchHistories = Effect.fnUntraced(function* (
+    pull: Subscription["pull"],
+    monitors: ReadonlyArray<string>,
+    listener: FeedListener,
+  ) {
+    if (monitors.length === 0) return pull
+    let unsettled = monitors
+    const check = Effect.gen(function* () {
+      unsettled = [...(yield* checkHistories(unsettled, listener)).keys()]
+    })
+    const polling = { schedule: Schedule.spaced("1 second"), while: () => unsettled.length > 0 }
+    // A database that fails is asked again, and fails the next pull.
+    yield* Effect.forkScoped(Effect.repeat(Effect.ignore(check), polling))
+    return Effect.tap(pull, check)
+  })
+
+  /** Where a subscription begins, and the monitors whose histories it must watch. Or why it cannot begin. */
+  const startOf = Effect.fnUntraced(function* (request: FeedRequest, filter: ItemFilter, listener: FeedListener) {
+    const { after = null, positionsOf: monitors = [] } = request
     const states = visibleTo(filter.confinement, yield* storage.feedStates(filter.network))
     for (const { network, position } of states) announcements.shown(network, position)
     if (after === null || after === OLDEST) {
-      const positions = markedFor(positionsOf, after === null ? newestOf(states) : oldestOf(states, filter))
-      return { positions, token: encodePosition(filter, positions) }
+      const positions = markedFor(monitors, [], after === null ? newestOf(states) : oldestOf(states, filter))
+      return { positions, token: encodePosition(filter, positions), unsettled: [] }
     }
     const token = decodePosition(after, filter)
     if (token instanceof InvalidPosition) return yield* token
-    const positions = markedFor(positionsOf, withNarrowWaivers(withWaiversOfPaging(token), states))
-    const refusal =
-      ofAnotherMonitor(positionsOf, token.positions) ??
-      stalenessWithResets(positions, filter, states) ??
-      aheadOf(positions, states)
+    const ofOthers = ofOtherMonitors(monitors, token.positions)
+    if (ofOthers !== null) return yield* ofOthers
+
+    const mustBeComplete = monitors.filter((id) => after === BEGINNING || awaitsBackfill(id, token.positions))
+    // Another server may just have added one.
+    if (mustBeComplete.some((id) => !catalog.monitors.has(id))) yield* Effect.ignore(sync)
+    const unsettled = yield* checkHistories(mustBeComplete, listener)
+    const backfilling = monitors.filter((id) => unsettled.get(id) === "backfilling")
+
+    const positions = markedFor(monitors, backfilling, withNarrowWaivers(withWaiversOfPaging(token), states))
+    const refusal = stalenessWithResets(positions, filter, states) ?? aheadOf(positions, states)
     if (refusal !== null) return yield* refusal
     // Checkpoints repeat the position before them, also one from before 0.4.0.
-    return { positions, token: encodePosition({ ...filter, database: token.database }, positions) }
+    const start = encodePosition({ ...filter, database: token.database }, positions)
+    return { positions, token: start, unsettled: [...unsettled.keys()] }
   })
 
   const open = Effect.fn("Feed.open")(function* (request: FeedRequest, listener: FeedListener = {}) {
-    const { kinds: wanted = ["MatchEmitted", "MatchRetracted"] } = request
+    const { kinds: wanted = ["MatchEmitted", "MatchRetracted"], positionsOf } = request
     yield* syncFor(request)
     const kinds = [
       ...(wanted.includes("MatchEmitted") ? (["match"] as const) : []),
@@ -124,25 +161,24 @@ export const makeFeed = Effect.fnUntraced(function* (limits: FeedLimits, definit
     const confinement = confinementOf(request.confinedTo, catalog.monitors)
     const filter = {
       ...itemFilter({ ...request, database: storage.databaseId, confinement }, kinds, catalog.monitors),
+      ...(positionsOf !== undefined && { monitors: new Set(positionsOf) }),
       strict: request.strict !== false,
     }
-    const accepted: Acceptance = {
-      checkpointsAfter: wanted.includes("CheckpointAdvanced") ? announcements.version : null,
-      ...(yield* startOf(request, filter)),
-    }
+    const checkpointsAfter = wanted.includes("CheckpointAdvanced") ? announcements.version : null
+    const { unsettled, ...start } = yield* startOf(request, filter, listener)
+    const accepted: Acceptance = { checkpointsAfter, ...start }
     listener.onStart?.(accepted.token)
     return Stream.unwrap(
-      Effect.acquireRelease(
-        Effect.sync(() => {
-          log.subscribers++
-          const { pull } = new Subscription(shared, filter, accepted, limits.page)
-          return Stream.fromPull(Effect.succeed(pull))
-        }),
-        () =>
-          Effect.sync(() => {
-            log.subscribers--
-          }),
-      ).pipe(Effect.tap(watchFilter(filter, listener))),
+      Effect.gen(function* () {
+        yield* Effect.acquireRelease(
+          Effect.sync(() => log.subscribers++),
+          () => Effect.sync(() => log.subscribers--),
+        )
+        const { pull } = new Subscription(shared, filter, accepted, limits.page)
+        for (const named of positionsOf?.map((monitor) => ({ monitor })) ?? [filter])
+          yield* watchFilter(named, listener)
+        return Stream.fromPull(Effect.succeed(yield* watchHistories(pull, unsettled, listener)))
+      }),
     )
   })
 
@@ -165,7 +201,7 @@ export const makeFeed = Effect.fnUntraced(function* (limits: FeedLimits, definit
   const retractedMatch = (item: MatchRetracted) =>
     Effect.map(
       storage.retractedMatch(item),
-      (stored) => stored && { ...matchView(stored), ...Struct.pick(stored, ["emissionCursor"]) },
+      (stored) => stored && { ...matchView(stored), ...Struct.pick(stored, ["emissionCursor", "late"]) },
     )
 
   return {

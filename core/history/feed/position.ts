@@ -94,6 +94,9 @@ export const encodePosition = (
   return Buffer.from(JSON.stringify(parts)).toString("base64url")
 }
 
+/** The position before the first item that was ever stored. Unlike `OLDEST`, it is stale once an item has been trimmed. */
+export const BEGINNING = encodePosition({}, new Map())
+
 /** Reads a token for a request, or says why it cannot be used. */
 export const decodePosition = (
   text: string,

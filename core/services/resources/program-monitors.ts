@@ -13,6 +13,7 @@ import { withoutBigints } from "../../model/input.ts"
 import type { TypedMonitor } from "../../plugin/typed-monitor.ts"
 import { OUTBOX_SINK } from "../../storage/events.ts"
 import type { SeedFile } from "../seeds.ts"
+import { withAddressRead } from "./config-address.ts"
 
 export const subscribersAmong = (actions: ReadonlyArray<Action>, sinks: ReadonlyArray<object>): MonitorSubscribers => {
   const all: Array<MonitorSubscriber> = []
@@ -42,7 +43,8 @@ export const unlistedMonitors = Effect.fnUntraced(function* (
   if (unlisted.size === 0) return []
   for (const seed of (yield* readSeedFiles(files)).seeds) if (seed.kind === "monitor") unlisted.delete(idOf(seed))
   for (const [id, same] of unlisted) {
-    if (new Set(same.map((one) => revisionOf(withoutBigints(one)))).size === 1) continue
+    const read = yield* Effect.forEach(same, withAddressRead)
+    if (new Set(read.map((one) => revisionOf(withoutBigints(one)))).size === 1) continue
     const names = subscribers.get(id)!.map(({ name }) => name)
     const message = `belongs to different monitors in the \`on\` of ${names.join(", ")}; give each its own id`
     return yield* new Refused({ resource: `monitor "${id}"`, problems: [{ path: "id", message }] })

@@ -26,6 +26,7 @@ import { Storage } from "../../storage/storage.ts"
 import type { Stored } from "../../storage/stored.ts"
 import { Engine } from "../../runtime/engine/engine.ts"
 import { watchView } from "../watches/views.ts"
+import { withAddressRead } from "./config-address.ts"
 import { monitorView, ruleViews, sinkView } from "./views-of.ts"
 
 /** The options of the methods of `Resources` that put or update a resource, such as `putMonitor`. */
@@ -196,12 +197,14 @@ export const makePutCommands = Effect.fnUntraced(function* (
       .pipe(Effect.tap(options.validateOnly === true ? Effect.void : engine.untilBoundariesFixed))
 
   const put = <View>(kind: DefinedKind, viewOf: (saved: Saved) => Effect.Effect<View>) =>
-    Effect.fn(`Resources.put${Strings.capitalize(kind)}`)(function* (input: unknown, options: PutOptions = {}) {
+    Effect.fn(`Resources.put${Strings.capitalize(kind)}`)(function* (given: unknown, options: PutOptions = {}) {
+      const input = yield* withAddressRead(given)
       return yield* viewOf(yield* save(kind, checkOne(engine, kind, completed(kind, input)), options))
     })
 
   const update = <View>(kind: DefinedKind, viewOf: (saved: Saved) => Effect.Effect<View>) =>
-    Effect.fn(`Resources.update${Strings.capitalize(kind)}`)(function* (input: unknown, options: PutOptions = {}) {
+    Effect.fn(`Resources.update${Strings.capitalize(kind)}`)(function* (given: unknown, options: PutOptions = {}) {
+      const input = yield* withAddressRead(given)
       // An update that seems to change nothing is never committed, and so would not be retried as stale.
       yield* engine.sync
       const check = checkUpdate(engine, kind, input, (merged) => checkAlone(engine, kind, completed(kind, merged)))

@@ -9,6 +9,7 @@ import type { MonitorDefinition } from "../../model/resource.ts"
 import { decodeConfig } from "../../plugin/config/decode-config.ts"
 import { builtInSources } from "../../plugin/loader/builtin.ts"
 import { Plugins } from "../../plugin/registry.ts"
+import { withAddressRead } from "../resources/config-address.ts"
 import { resolveTypedDefinitions } from "../resources/typed-definitions.ts"
 import { type MonitorAssertion, TestFailed } from "./assert-monitor.ts"
 
@@ -34,7 +35,8 @@ const run = Effect.fnUntraced(function* (
   { monitor, ...rest }: Omit<MonitorAssertion, "plugins" | "network">,
   network: MonitorAssertion["network"],
 ) {
-  const definition = yield* Effect.mapError(monitorOf(monitor), inMonitor)
+  const written = yield* Effect.mapError(withAddressRead(monitor), ({ problems }) => inMonitor(problems))
+  const definition = yield* Effect.mapError(monitorOf(written), inMonitor)
   const test = yield* Effect.fromResult(decodeTest({ ...rest, monitor: definition.id }))
   const input = { ...(network ?? { module: yield* moduleFor(definition) }), id: definition.network }
   const source = yield* Effect.mapError(networkOf(input), (problems) => under("network", problems))

@@ -7,7 +7,10 @@ export const NetworkEntity = defineEntity({
   properties: { id: p.text().primary(), definition: p.text(), revision: p.text() },
 })
 
-/** A monitor resource. `effective…` is where its current `matchRevision` began; null before its first batch. */
+/**
+ * A monitor resource. `effective…` is where its current `matchRevision` began; null before its first batch.
+ * `missed…` are the blocks that were read before it was added (see `missed-blocks.ts`).
+ */
 export const MonitorEntity = defineEntity({
   name: "Monitor",
   tableName: "monitors",
@@ -20,6 +23,8 @@ export const MonitorEntity = defineEntity({
     effectivePrimary: p.bigint("number").fieldName("effective_primary").nullable(),
     effectiveSecondary: p.bigint("number").fieldName("effective_secondary").nullable(),
     skipped: p.text().nullable(),
+    missedFrom: p.bigint("number").fieldName("missed_from").nullable(),
+    missedTo: p.bigint("number").fieldName("missed_to").nullable(),
   },
 })
 

@@ -9,6 +9,7 @@ import type { KeyState } from "../../rules/gates/alert-state.ts"
 import { addressMatches, type BackfilledMatch } from "./backfill-recipients.ts"
 import { repeatPage } from "./backfill-repeats.ts"
 import type { DeliveryRow } from "./deliveries.ts"
+import { noteBackfilled } from "./missed-blocks.ts"
 import { type Backfill, type RepeatProgress, type RereadFindings, runningBackfills, updateReread } from "./rereads.ts"
 import { addWithheld, type MatchForSink } from "./withheld-matches.ts"
 
@@ -133,5 +134,7 @@ export function* advanceBackfill(network: NetworkRow, step: BackfillStep, now: n
   const matches = job.matches + countMatches(emissions)
   const repeats = job.repeats && addFirstSent(job.repeats, firstSent)
   yield* updateReread({ ...job, state, reason, to, next, matches, series, findings, withheld, repeats })
+  if (state === "done" && findings.skipped.length === 0)
+    yield* noteBackfilled(job.monitor, { from: job.from, to: to.primary })
   return { emissions, retractions: [] }
 }

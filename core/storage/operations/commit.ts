@@ -41,9 +41,9 @@ export const commitSql = {
   addAnchors: sql`INSERT INTO anchors (network, primary_pos, hash) ${insertedRows("bigint", "text")} ON CONFLICT DO NOTHING`,
   anchorsAt: sql`SELECT primary_pos, hash FROM anchors WHERE network = $1 AND primary_pos ${anyOf("$2")}`,
   effective: {
-    sqlite: `UPDATE monitors SET effective_primary = $4, effective_secondary = $5
+    sqlite: `UPDATE monitors SET effective_primary = $4, effective_secondary = $5, missed_to = coalesce(missed_to, $4)
       WHERE id = $2 AND network = $1 AND match_revision = $3`,
-    postgres: `UPDATE monitors SET effective_primary = u.p, effective_secondary = u.s
+    postgres: `UPDATE monitors SET effective_primary = u.p, effective_secondary = u.s, missed_to = coalesce(missed_to, u.p)
       FROM unnest($2::text[], $3::text[], $4::bigint[], $5::bigint[]) u(id, match_revision, p, s)
       WHERE monitors.id = u.id AND monitors.network = $1 AND monitors.match_revision = u.match_revision`,
   },

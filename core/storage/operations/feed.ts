@@ -11,7 +11,7 @@ import { IS_CRITICAL } from "./acknowledgements.ts"
 
 type Retraction = Pick<RetractedItem, "network" | "cursor" | "matchId" | "life">
 
-type RetractedMatch = Pick<MatchItem, "cursor" | "emissionCursor" | "time" | "payload">
+type RetractedMatch = Pick<MatchItem, "cursor" | "emissionCursor" | "time" | "payload"> & { readonly late?: true }
 
 export interface FeedOperations {
   /** A page of one network's feed, in position order. */
@@ -57,7 +57,7 @@ const RETRACTED = rowOf({
   monitor: m.monitor,
   cursor: cursorIn(m),
 })
-const OF_CONTENT = { time: m.eventTime, ...Struct.pick(m, ["payload", "keptPrimary", "keptSecondary"]) }
+const OF_CONTENT = { time: m.eventTime, ...Struct.pick(m, ["payload", "late", "keptPrimary", "keptSecondary"]) }
 /** `index` says which of the retractions that were asked for the row belongs to. */
 const CONTENT = rowOf({ index: computed<number>({ sqlite: "$6", postgres: "u.index" }), ...OF_CONTENT })
 const END = rowOf({ network: p.network, position: p.feedPosition })
@@ -155,7 +155,8 @@ function* retractedMatches(retractions: ReadonlyArray<Retraction>): Queries<Read
   return retractions.map(({ cursor }, index) => {
     const row = rowsByIndex.get(index)
     if (row === undefined) return null
-    return { cursor, time: row.time, payload: row.payload, ...emissionCursorOf(row.keptPrimary, row.keptSecondary) }
+    const { time, payload, late, keptPrimary, keptSecondary } = row
+    return { cursor, time, payload, ...emissionCursorOf(keptPrimary, keptSecondary), ...(late > 0 && { late: true }) }
   })
 }
 

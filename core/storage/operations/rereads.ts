@@ -12,6 +12,7 @@ import { execute, select } from "../orm.ts"
 import { type Database, type Queries, type Read, run, type Write } from "../queries.ts"
 import { amongJson, sql } from "../sql.ts"
 import type { MatchPlace } from "./lookups.ts"
+import { type MissedBlocks, readMissedBlocks } from "./missed-blocks.ts"
 import { type PrimaryRange, type PrunedHistory, readPrunedHistory } from "./pruned-ranges.ts"
 import { type MatchForSink, NOTHING_WITHHELD, type Withheld } from "./withheld-matches.ts"
 
@@ -145,6 +146,7 @@ export interface RereadOperations {
   /** Stores the progress of a recheck. Returns false if it was cancelled, replaced or rolled back. */
   readonly advanceRecheck: (owner: Owner, recheck: Recheck) => Write<boolean>
   readonly prunedHistory: (network: string, monitor: string) => Read<PrunedHistory>
+  readonly missedBlocks: (monitor: string) => Read<MissedBlocks>
 }
 
 const NO_FINDINGS: RereadFindings = { skipped: [], problems: [], waitingFor: null }
@@ -225,6 +227,7 @@ export const rereadOperations = ({ read, write }: Database): RereadOperations =>
       return isCurrent
     }),
   prunedHistory: (...input) => read("prunedHistory", () => readPrunedHistory(...input)),
+  missedBlocks: (monitor) => read("missedBlocks", () => readMissedBlocks(monitor)),
 })
 
 // The following run within a change of resources, which any server may make.

@@ -14,6 +14,7 @@ import { rollBackRecheck } from "./rereads.ts"
 import { letterSql } from "./dead-letters.ts"
 import { noteJournalGap } from "./journal-gaps.ts"
 import { subtractCounts } from "./match-counts.ts"
+import { missedBlockSql } from "./missed-blocks.ts"
 import { rollBackValues } from "./monitor-values.ts"
 import { retractEvents } from "./outbox.ts"
 import { covers, readPrunedHistory } from "./pruned-ranges.ts"
@@ -303,6 +304,7 @@ function* finishRollback(
   yield* run(rollbackSql.deleteAnchorsAfter, network.id, from.primary)
   yield* run(rollbackSql.deleteRecordsAfter, network.id, from.primary, from.secondary)
   yield* run(rollbackSql.lowerEffective, network.id, target.primary, target.secondary)
+  yield* run(missedBlockSql.lowerMissedBlocks, network.id, target.primary)
   const warnings = yield* rollBackBackfills(network.id, from, target)
   yield* rollBackRecheck(network.id, from)
   yield* rollBackValues(network.id, from)

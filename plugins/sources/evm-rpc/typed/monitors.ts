@@ -7,7 +7,12 @@ import type { EvmBlock, EvmCall, EvmEvent, EvmNativeTransfer, EvmState, EvmTrans
 import { withNamedPlugins } from "./plugins.ts"
 import { variantsOf, withNamedItems } from "./signatures.ts"
 
-const typing = { selector: Selector, describe: describeSelector, variants: variantsOf }
+const typing = {
+  selector: Selector,
+  describe: describeSelector,
+  variants: variantsOf,
+  anyAddress: `0x${"1".repeat(40)}`,
+}
 
 const monitorOf = (kind: Selector["kind"], options: object) => {
   const { named, find } = withNamedPlugins(options)
@@ -20,6 +25,7 @@ const monitorOf = (kind: Selector["kind"], options: object) => {
  *
  * `event` is a signature, or several. With `abi`, it is a name or several, and may be spelt `eventName`, as in viem. A
  * name selects all its overloads. Several signatures give a union, which you narrow by `name` or `signature`.
+ * `address` may be a `Config`, such as `Config.String("TOKEN")`, which is read when the monitor is stored.
  *
  * - Unnamed parameters are called `0`, `1` and so on, or `arg0`, `arg1` and so on if others have names.
  * - An indexed string, `bytes`, array or tuple arrives as its hash.

@@ -21,7 +21,7 @@ interface SceneOptions {
   readonly monitors: ReadonlyArray<TypedMonitor>
   readonly chain?: SimulatedChain
   /** The network's first block, by default 1. */
-  readonly start?: number
+  readonly start?: number | "latest"
 }
 
 export const startScene = Effect.fnUntraced(function* (options: SceneOptions) {

@@ -64,7 +64,13 @@ describe("items", () => {
     await app.chain.emit(on, ...paying(5n))
     await app.chain.reorganise(1)
     const [match, retraction] = await take(2, app.feed.stream(on, BEGINNING))
-    const added = { position: expect.any(String), life: 1, cursor: expect.any(Object), time: expect.any(Number) }
+    const added = {
+      position: expect.any(String),
+      life: 1,
+      late: false,
+      cursor: expect.any(Object),
+      time: expect.any(Number),
+    }
     expect(match).toEqual({ ...delivered[0], ...added })
     expect(match!.cursor.primary).toBe(Number(match!.event.block.number))
     expect(retraction).toEqual({ ...match, ...delivered[1], position: expect.any(String) })
@@ -152,7 +158,7 @@ describe("the start", () => {
     await app.chain.emit(toAlice)
     const reading = take(1, app.feed.stream(toAlice, { ...BEGINNING, after: ofBob!.position }))
     await expect(reading).rejects.toThrow(InvalidPosition)
-    await expect(reading).rejects.toThrow(/of monitor "to-bob".*a separate position for each monitor/)
+    await expect(reading).rejects.toThrow(/saved for "to-bob".*items of "to-alice".*a separate position/)
   })
 
   it("is refused with the cause if the options are wrong", async () => {
@@ -185,12 +191,11 @@ describe("the start", () => {
 })
 
 describe("the monitor", () => {
-  it("must be one typed monitor", async () => {
+  it("must be a typed monitor", async () => {
     await using app = await start(toAlice)
     const cases: ReadonlyArray<[monitor: unknown, message: RegExp]> = [
-      [toAlice.id, /must be one typed monitor.*use feed.open/],
-      [[toAlice], /must be one typed monitor/],
-      [undefined, /must be one typed monitor/],
+      [toAlice.id, /must be a typed monitor.*use feed.open/],
+      [undefined, /must be a typed monitor/],
       [{ ...toAlice, selector: { kind: "event", event: TRANSFERS.event } }, /"to-alice".*has no types/s],
     ]
     for (const [monitor, message] of cases) {
