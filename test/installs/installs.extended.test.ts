@@ -10,6 +10,7 @@ import { recorded } from "../released/releases.ts"
 import { Anvil } from "../support/anvil.ts"
 import { codeBlocks, printed } from "../support/code-blocks.ts"
 import { assertServesConsole } from "../support/console-files.ts"
+import { freePort } from "../support/free-port.ts"
 import { isLong } from "../support/seed.ts"
 import { programPath } from "../support/programs.ts"
 import { CONTINUED } from "../support/user-files.ts"
@@ -195,6 +196,19 @@ describe("the package's declarations", () => {
     tarball.copy("examples/shop/shop.ts", "services/shop.ts")
     tarball.write("services.json", tsconfigOf(["services"]))
     assert.strictEqual(await tarball.run([TSC, "-p", "services.json"]), "")
+  })
+
+  it("compile the example of NFT owners, which then serves its page's token", async () => {
+    tarball.copy("examples/nft-market", "nft-market")
+    tarball.write("nft-market.json", tsconfigOf(["nft-market"]))
+    assert.strictEqual(await tarball.run([TSC, "-p", "nft-market.json"]), "")
+
+    const [port, contract] = [await freePort(), `0x${"1".repeat(40)}`]
+    const variables = { RPC_URL: anvil.url, COLLECTION: contract, MARKET: contract, PORT: `${port}` }
+    const program = new Project("nft-market").start(["node", tarball.path("nft-market/main.ts")], variables)
+    const url = `http://127.0.0.1:${port}/graphql?query={me{name}}&subscribe_token=storefront-public-token`
+    await vi.waitFor(async () => assert.include(await (await fetch(url)).text(), '"storefront"'), 120_000)
+    assert.oneOf(await program.stop(), [0, 130, 143])
   })
 
   it("compile the programs of the guides of 0.12.0", async () => {

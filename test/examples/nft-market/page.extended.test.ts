@@ -1,0 +1,41 @@
+import { rmSync } from "node:fs"
+import { join } from "node:path"
+import { expect, it } from "@effect/vitest"
+import { Effect } from "effect"
+import { wait } from "../../support/wait.ts"
+import { startMarket } from "./market.ts"
+
+const HOSTILE = `<img src="x" onerror="document.title = 'taken'"><b>mine</b>`
+
+it.live("the page shows the chain's sales as text, through a reorg, a kill and a new database", () =>
+  Effect.gen(function* () {
+    const market = yield* startMarket
+    market.mine({ token: 1, to: 7, sale: { price: 10, note: HOSTILE } }, { token: 2, to: 8 })
+    let program = yield* market.launch()
+    const { page, untilEqualsChain, untilStatus } = yield* market.openPage
+    yield* untilEqualsChain
+    expect(yield* wait(() => page.locator("li *").count())).toBe(0)
+
+    market.mine({ token: 2, to: 9, sale: { price: 20, note: "retracted while the page is connected" } })
+    yield* untilEqualsChain
+    market.reorganise(1)
+    market.mine({ token: 2, to: 7, sale: { price: 30, note: "retracted while the server is down" } })
+    yield* untilEqualsChain
+
+    yield* program.kill
+    yield* untilStatus("Reconnecting")
+    market.reorganise(1)
+    market.mine({ token: 1, to: 8, sale: { price: 40, note: "never retracted, because its database is lost" } })
+    program = yield* market.launch()
+    yield* untilEqualsChain
+
+    yield* program.kill
+    rmSync(join(market.cwd, "data"), { recursive: true })
+    market.reorganise(1)
+    yield* market.launch()
+    yield* untilStatus("Live")
+    market.mine({ token: 3, to: 9, sale: { price: 50, note: "" } })
+    yield* untilEqualsChain
+    expect(yield* wait(() => page.title())).toBe("Sales")
+  }),
+)
