@@ -238,6 +238,17 @@ describeEachDatabase("on %s", (database) => {
       }),
     )
 
+    it.live("is not refused if 0.12.0 has stored it, but one that is added after the upgrade is", () =>
+      Effect.gen(function* () {
+        const scene = yield* startWithAdded()
+        yield* pay(scene, "b4")
+        yield* scene.upgrade
+        yield* expectItems(scene, [b], BEGINNING, ["+b4"])
+        yield* scene.resources().putMonitor(c)
+        expect(yield* failureOf(scene, [c], BEGINNING)).toMatchObject({ monitor: "c", from: 1, to: 4 })
+      }),
+    )
+
     it.live("is not one that was only edited, or disabled for a while", () =>
       Effect.gen(function* () {
         const scene = yield* startScene({ database, monitors: [a, b] })

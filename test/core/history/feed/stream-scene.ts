@@ -78,6 +78,8 @@ export const startScene = Effect.fnUntraced(function* (options: SceneOptions) {
       const kept = { journalDepth: JOURNAL_DEPTH, feedRetention: 0, actionRetention: 0, limit: 1000 }
       while (yield* running.storage.prune(owner!, kept));
     }),
+    /** Restarts on the tables that release 0.12.0 would have left. */
+    upgrade: restart(database.makeOld("0029-owed-work")),
     backUp: backUp(database),
     /** Restores a backup as if the database had been lost. */
     restore: (file: string) => restart(restore(database, file, "new-generation")),
