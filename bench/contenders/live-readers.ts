@@ -6,6 +6,7 @@ import { cpuOf, memoryOf } from "../readers/measure.ts"
 export interface Task {
   readonly url: string
   readonly pid: number
+  readonly token: string
   readonly transport: Transport
   readonly readers: number
   readonly seconds: number
@@ -34,7 +35,7 @@ const usage = async (pid: number, seconds: number): Promise<Usage> => {
   }
 }
 
-await contend(async ({ url, pid, transport, readers, seconds, distinct }: Task): Promise<Result> => {
+await contend(async ({ url, pid, token, transport, readers, seconds, distinct }: Task): Promise<Result> => {
   const delays: Array<number> = []
   /** Resolves at the first message. The process fails if the reader misses a block. */
   const follow = (alias: string) =>
@@ -42,6 +43,7 @@ await contend(async ({ url, pid, transport, readers, seconds, distinct }: Task):
       let last: number | undefined
       transports[transport]({
         url,
+        headers: { authorization: `Bearer ${token}` },
         query: `subscription { matches { ${alias}: position match { id monitor network event } } }`,
         onMessage: (text) => {
           const block = Number(/"number":"?(\d+)/.exec(text)![1])

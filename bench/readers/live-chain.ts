@@ -10,7 +10,12 @@ export const BIN = `${import.meta.dirname}/../../bin/blockwatcher.js`
 const UP = /open (http\S+)/
 
 /** Starts a server on `rows.db` in the folder. Its network `live` sends the transfers of token 1 to the sink. */
-export const serveLiveChain = Effect.fnUntraced(function* (folder: string, blockMs: number, sink: object) {
+export const serveLiveChain = Effect.fnUntraced(function* (
+  folder: string,
+  blockMs: number,
+  sink: object,
+  variables: Readonly<Record<string, string>> = {},
+) {
   const chain = new SimulatedChain()
   const node = yield* simulatedNode(chain)
   yield* writeFiles(`${folder}/seeds`, {
@@ -40,6 +45,7 @@ export const serveLiveChain = Effect.fnUntraced(function* (folder: string, block
     BLOCKWATCHER_PORT: "0",
     BLOCKWATCHER_DATABASE_URL: `sqlite:${folder}/rows.db`,
     BLOCKWATCHER_SEEDS_DIR: `${folder}/seeds`,
+    ...variables,
   }
   // Not detached like the servers of tests: Linux applies priorities only within a group of processes.
   const server = yield* Effect.acquireRelease(
