@@ -24,6 +24,12 @@ const sourceOf = Effect.fnUntraced(function* ({ id, network }: ResourceInput) {
   return (yield* resources.networks).find((view) => view.id === watched)?.module
 })
 
+const HOW_TO_GIVE: Partial<Record<DefinedKind, string>> = {
+  network: 'write it as in plugin: { evm_rpc: { chain_id: 1, url: "env:RPC_URL" } }, or give module and config',
+  sink: 'write it as in plugin: { webhook: { url: "env:HOOK_URL" } }, or give module and config',
+  monitor: 'write it as in select: { evm_rpc: { event: { address: "0x…", event: "event …" } } }, or give selector',
+}
+
 /** Drops the options, writes times as text, and spells `plugin` and `select` as `module`, `config` and `selector`. */
 const respell = Effect.fnUntraced(function* (
   { pluginInputs }: GraphqlContext,
@@ -35,9 +41,13 @@ const respell = Effect.fnUntraced(function* (
   const keys: PlainObject = Record.map(given, (value) => (value instanceof Date ? value.toISOString() : value))
   const isGiven = (value: unknown) => value !== undefined && (value !== null || verb === "update")
   const [path, typed] = kind === "monitor" ? ["select", select] : ["plugin", plugin]
-  if (!isGiven(typed)) return keys
   const refuse = (message: string) => new Refused({ resource: `${kind} "${input.id}"`, problems: [{ path, message }] })
   const other = ["module", "config", "selector"].filter((key) => isGiven(keys[key]))
+  if (!isGiven(typed)) {
+    // Core knows only the other spelling, and would name that.
+    const isMissing = verb === "put" && other.length === 0 && pluginInputs[kind] !== undefined
+    return isMissing ? yield* refuse(`is missing; ${HOW_TO_GIVE[kind]}`) : keys
+  }
   if (other.length > 0) return yield* refuse(`is another spelling of ${other.join(" and ")}; give only one of them`)
   if (!isPlainObject(typed)) return yield* refuse("cannot be reset as a whole; set its keys to null")
   const read = pluginInputs[kind]!(typed, verb)

@@ -25,23 +25,15 @@ const QUOTED_ENUM = /^Enum "\w+" cannot represent non-enum value: ".*\?$/s
 /** The error for text without its quotes, which GraphQL reads as an enum's value or a number. */
 const UNQUOTED_TEXT = /^(?:String|ID) cannot represent [\w -]*value: [\w.+-]+$/
 
-const INVALID_VARIABLE = /^Variable "\$\w+" got invalid value/
-
-const hideIn = ({ message, originalError }: GraphQLError): string => {
-  const variable = INVALID_VARIABLE.exec(message)?.[0]
-  if (variable === undefined) {
-    const hidden = QUOTING.reduce((text, pattern) => text.replace(pattern, `$1${MASK}$2`), message)
-    if (UNQUOTED_TEXT.test(message)) return `${hidden}. Write it in quotes.`
-    return QUOTED_ENUM.test(message) ? `${hidden} Write it without quotes.` : hidden
-  }
-  if (!(originalError instanceof GraphQLError)) return `${variable} ${MASK}`
-  const [place = ""] = / at "[\w.[\]]+"$/.exec(message.slice(0, -`; ${originalError.message}`.length)) ?? []
-  return `${variable} ${MASK}${place}; ${hideIn(originalError)}`
+const hideIn = (message: string): string => {
+  const hidden = QUOTING.reduce((text, pattern) => text.replace(pattern, `$1${MASK}$2`), message)
+  if (UNQUOTED_TEXT.test(message)) return `${hidden}. Write it in quotes.`
+  return QUOTED_ENUM.test(message) ? `${hidden} Write it without quotes.` : hidden
 }
 
 /** The error without the values that it quotes. Its path and locations say where they are. */
 export const withoutInput = (error: GraphQLError): GraphQLError => {
-  const message = hideIn(error)
+  const message = hideIn(error.message)
   // For a body that is not JSON, this holds the parser's quote of it.
   const { originalError, ...extensions } = error.extensions
   if (message === error.message && originalError === undefined) return error
@@ -49,16 +41,13 @@ export const withoutInput = (error: GraphQLError): GraphQLError => {
   return new GraphQLError(message, { nodes, source, positions, path, extensions })
 }
 
-/** Hides input in the errors of parsing and validation, which do not pass `maskError` on every transport. */
+/** Hides input in the errors of parsing and gives them their code. They do not pass `maskError` on every transport. */
 export const hideInput: Plugin = {
   onParse:
     () =>
     ({ result, replaceParseResult }) => {
-      if (result instanceof GraphQLError) replaceParseResult(withoutInput(result))
-    },
-  onValidate:
-    () =>
-    ({ valid, result, setResult }) => {
-      if (!valid) setResult(result.map((error) => (error instanceof GraphQLError ? withoutInput(error) : error)))
+      if (!(result instanceof GraphQLError)) return
+      result.extensions["code"] ??= "GRAPHQL_PARSE_FAILED"
+      replaceParseResult(withoutInput(result))
     },
 }

@@ -66,12 +66,15 @@ builder.scalarType("JSON", {
   parseLiteral: (node, variables) => literal(node, variables),
 })
 
+const toDate = (value: unknown, node?: ValueNode): Date => {
+  const date = typeof value === "string" ? parseTime(normaliseTime(value)) : null
+  if (date !== null) return date
+  throw new GraphQLError("expected a time with its offset, such as 2026-01-31T12:00:00Z", { nodes: node ?? null })
+}
+
 builder.scalarType("DateTime", {
   description: "An RFC 3339 timestamp in UTC, with milliseconds: 2026-01-31T12:00:00.000Z. Inputs may have any offset.",
   serialize: (milliseconds) => new Date(milliseconds).toISOString(),
-  parseValue: (value) => {
-    const date = typeof value === "string" ? parseTime(normaliseTime(value)) : null
-    if (date !== null) return date
-    throw new GraphQLError("expected a time with its offset, such as 2026-01-31T12:00:00Z")
-  },
+  parseValue: (value) => toDate(value),
+  parseLiteral: (node) => toDate(node.kind === Kind.STRING ? node.value : null, node),
 })

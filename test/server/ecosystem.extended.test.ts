@@ -40,7 +40,8 @@ describe("the range of graphql", () => {
       version: PROGRAMS[name].npm?.version,
       ordinary: { networks: [{ id: "devnet" }] },
       costly: "TOO_COMPLEX",
-      hidden: 'Variable "$first" got invalid value ***; Int cannot represent non-integer value: ***',
+      hidden:
+        'Variable "$first" got invalid value ***; Int cannot represent non-integer value: ***. Write a whole number without quotes.',
       projected: '{"data":{"item":{"name":"a"}}}',
     })
   })

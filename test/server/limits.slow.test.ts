@@ -156,7 +156,7 @@ it("does not repeat a large variable for each of its unknown fields", async () =
   const { errors } = await graphql(server.url, "mutation ($input: SinkInput!) { putSink(input: $input) { id } }", {
     input,
   })
-  assert.lengthOf(errors[0]!.extensions!.problems!, 21)
+  assert.lengthOf(errors, 20)
   assert.isBelow(JSON.stringify(errors).length, 10_000)
 })
 
