@@ -1,4 +1,4 @@
-import { existsSync } from "node:fs"
+import { existsSync, readFileSync } from "node:fs"
 import { registerHooks, type ResolveHookSync } from "node:module"
 import { builtInDirectories } from "./builtin.ts"
 import { recordImport, recordRequire, versionOf } from "./graph.ts"
@@ -49,7 +49,7 @@ const resolveHosted = (specifier: string): string | undefined => {
   }
 }
 
-/** Resolves a package to the plugin's own copy, or to the host's if the plugin has installed none. */
+/** Resolves a package to the installed copy, or to the host's if none is installed. */
 const resolveOwnOrHosted: ResolveHookSync = (specifier, context, next) => {
   try {
     return next(specifier, context)
@@ -62,18 +62,39 @@ const resolveOwnOrHosted: ResolveHookSync = (specifier, context, next) => {
 
 const runtimeFolders = [new URL("../../", import.meta.url), ...builtInDirectories].map(({ href }) => href)
 
+/** Whether a file is in a plugin folder, but not in a package that is installed there. */
+const isPluginFile = (url: string): boolean =>
+  folders.values().some((folder) => url.startsWith(folder) && !url.includes("node_modules/", folder.length))
+
+const namesBlockwatcher = (file: URL): boolean =>
+  existsSync(file) && /["']blockwatcher["'/]/.test(readFileSync(file, "utf8"))
+
+/** The folders of the installed packages that are known to be plugins. */
+const installedPlugins = new Set<string>()
+
+/**
+ * Whether a module belongs to an installed library, which may need another version of Effect or viem than ours. A
+ * package is a plugin instead if its package.json names blockwatcher, or once one of its modules has imported that.
+ */
+const isOfLibrary = (url: string): boolean => {
+  const root = isPluginFile(url) ? undefined : /^.*\/node_modules\/(?:@[^/]+\/)?[^/]+\//.exec(url)?.[0]
+  if (root === undefined || installedPlugins.has(root)) return false
+  if (![new URL("package.json", root), new URL(url)].some(namesBlockwatcher)) return true
+  installedPlugins.add(root)
+  return false
+}
+
 /** Whether an import is reloaded with its plugin. Installed packages and the runtime are loaded only once. */
 const isOwnFile = (specifier: string, url: string): boolean =>
-  /^([.#/]|file:)/.test(specifier) &&
-  !runtimeFolders.some((folder) => url.startsWith(folder)) &&
-  folders.values().some((folder) => url.startsWith(folder) && !url.includes("node_modules/", folder.length))
+  /^([.#/]|file:)/.test(specifier) && !runtimeFolders.some((folder) => url.startsWith(folder)) && isPluginFile(url)
 
 const resolve: ResolveHookSync = (specifier, context, next) => {
   const parent = context.parentURL
   // Resolving from this file re-enters the hook, and a plugin folder may contain this package.
   const fromPlugin = parent !== undefined && parent !== import.meta.url && isInPluginFolder(parent)
   const name = fromPlugin ? ours.exec(specifier)?.[1] : undefined
-  if (name !== undefined) {
+  if (fromPlugin && name !== undefined) {
+    if (isOfLibrary(parent)) return resolveOwnOrHosted(specifier, context, next)
     const url = name === "blockwatcher" ? resolveOwn(specifier) : resolveHosted(specifier)
     if (url !== undefined) return { url, shortCircuit: true }
   }

@@ -165,7 +165,11 @@ import { Egress } from "blockwatcher/plugin"
         ),
         "node_modules/effect/package.json": JSON.stringify({ name: "effect", exports: "./index.js", type: "module" }),
         "node_modules/effect/index.js": "export const Effect = 'wrong copy', Schema = {}",
-        "node_modules/third-party/package.json": JSON.stringify({ exports: "./index.js", type: "module" }),
+        "node_modules/third-party/package.json": JSON.stringify({
+          exports: "./index.js",
+          type: "module",
+          peerDependencies: { blockwatcher: "*" },
+        }),
         "node_modules/third-party/index.js": `import { Effect } from "effect"; export const egressKey = Effect`,
       })
       const [entry] = yield* load(root)
@@ -178,6 +182,48 @@ import { Egress } from "blockwatcher/plugin"
       assert.strictEqual(identity["third"].gen, Effect.gen)
       assert.strictEqual(identity["Egress"].key, "blockwatcher/Egress")
       assert.isTrue(identity["isAddress"]("0x0000000000000000000000000000000000000001"))
+    }),
+  )
+
+  it.live("gives an installed library what npm installed for it, and an installed plugin the runtime's modules", () =>
+    Effect.gen(function* () {
+      const installed = (folder: string, files: Record<string, string>, type = "module") =>
+        Object.entries({ "package.json": JSON.stringify({ type, exports: "./index.js" }), ...files }).map(
+          ([name, text]) => [`node_modules/${folder}/${name}`, text],
+        )
+      const root = yield* directory({
+        ...Object.fromEntries([
+          ...installed("effect", { "index.js": `export const Effect = "Effect 3"` }),
+          ...installed("@sdk/prices", { "index.js": `export { Effect } from "effect"; export * from "viem"` }),
+          ...installed("@sdk/prices/node_modules/viem", { "index.js": `export const isAddress = "viem 1"` }),
+          ...installed("old-sdk", { "index.js": `exports.required = require("effect").Effect` }, "commonjs"),
+          ...installed("lacks-viem", { "index.js": `export { isHex } from "viem"` }),
+          ...installed("a-plugin", {
+            "index.js": sink("installed", `import { helper } from "./helper.js"`).replace(
+              "Schema.Struct({})",
+              "Schema.Struct({}).annotate({ identity: [Effect.gen, helper.gen] })",
+            ),
+            "helper.js": `export { Effect as helper } from "effect"`,
+          }),
+        ]),
+        "installed.js": `export { default } from "a-plugin"`,
+        "own.js": sink(
+          "own",
+          `import * as prices from "@sdk/prices"; import { required } from "old-sdk"; import { isHex } from "lacks-viem"`,
+        ).replace(
+          "Schema.Struct({})",
+          `Schema.Struct({}).annotate({ identity: [prices.Effect, prices.isAddress, required, isHex("0x")] })`,
+        ),
+      })
+      const entries = yield* load(root)
+      assert.deepStrictEqual(entries.map(outcome), ["installed", "own"])
+      assert.deepStrictEqual<unknown>(
+        entries.map(({ plugin }) => (plugin as SinkPlugin).config.ast.annotations!["identity"]),
+        [
+          [Effect.gen, Effect.gen],
+          ["Effect 3", "viem 1", "Effect 3", true],
+        ],
+      )
     }),
   )
 
