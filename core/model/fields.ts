@@ -12,6 +12,11 @@ export type FieldType = (
 ) & {
   /** Leaves an optional field out of the JSON while it is null, so that a new field changes no event that lacks it. */
   readonly sparse?: boolean
+  /**
+   * @internal Leaves a string's first character out of a match's id if it is U+FEFF. Up to 0.12.0, the strings of
+   * contracts lost that character when they were decoded, and ids never change.
+   */
+  readonly idSkipsBom?: boolean
 }
 
 /** The exact length of `bytes`, or the range of an `int`. Literals and values of lists outside it are refused. */

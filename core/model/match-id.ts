@@ -253,7 +253,7 @@ const requiredWriter = (type: FieldType, path: string): Write => {
     case "string":
       return (out, value) => {
         if (typeof value !== "string") throw new FieldMismatch(path, "string", value)
-        out.string(value)
+        out.string(type.idSkipsBom === true ? value.replace(/^\uFEFF/, "") : value)
       }
     case "bytes":
       return (out, value) => {

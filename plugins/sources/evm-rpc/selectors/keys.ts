@@ -8,7 +8,9 @@ export const MAX_KEY = 256
 const isComposite = ({ kind }: FieldType): boolean => kind === "list" || kind === "record"
 
 /** The type of the field `key`. An array or tuple stays text there, so that gates can group by it. */
-export const keyFieldOf = (type: FieldType): FieldType => (isComposite(type) ? { kind: "string" } : type)
+export const keyFieldOf = (type: FieldType): FieldType =>
+  // Only the key tells the samples of a block apart, so all of a string counts for their ids.
+  isComposite(type) || type.kind === "string" ? { kind: "string" } : type
 
 /** Turns the value of a key into JSON. Tuples become arrays, so that renaming a component keeps the keys. */
 const jsonOf = (type: FieldType, value: FieldValue): unknown => {

@@ -1,10 +1,11 @@
 import { Effect, Layer, Redacted, Result } from "effect"
 import type { Hex, PublicClient } from "viem"
-import { decodeAbiParameters, encodeAbiParameters } from "viem/utils"
+import { encodeAbiParameters } from "viem/utils"
 import { callExtension, Egress, Secrets } from "../../../../core/plugin/index.ts"
 import { encodeResult } from "../reading/functions/result.ts"
 import { LIMITS, OWN_TIME_MS } from "../reading/functions/runner.ts"
 import { functionOf } from "../selectors/reads/plugin.ts"
+import { parametersDecoder } from "../wire/decode.ts"
 import type { ItemOf } from "./abi.ts"
 import type { ArgumentsOf, EvmFunction, EvmFunctionTools, ResultOf } from "./function.ts"
 
@@ -51,7 +52,7 @@ export const testFunction = async <Signature extends string>(
   if (typeof parsed === "string") throw new TypeError(parsed)
   const { name, abi, outputs, run } = parsed
   // As in a monitor, addresses arrive checksummed and small integers as numbers.
-  const decoded = abi.length === 0 ? [] : decodeAbiParameters(abi, encodeAbiParameters(abi, args as Array<unknown>))
+  const decoded = abi.length === 0 ? [] : parametersDecoder(abi)(encodeAbiParameters(abi, args as Array<unknown>))
   const values = new Map(
     Object.entries(plugin.secrets).map(([key, reference]) => [reference, secrets[key] ?? missing(`secrets.${key}`)]),
   )

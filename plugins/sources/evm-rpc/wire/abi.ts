@@ -125,7 +125,8 @@ const valueType = (type: string, components: ReadonlyArray<NamedParameter>): Fie
   const items = itemType(type)
   if (items !== undefined) return { kind: "list", items: valueType(items, components) }
   if (type === "tuple") return recordOf(components)
-  if (type === "bool" || type === "string" || type === "address") return { kind: type }
+  if (type === "string") return { kind: "string", idSkipsBom: true }
+  if (type === "bool" || type === "address") return { kind: type }
   const [, name, size] = /^(bytes|u?int)(\d+)$/.exec(type) ?? []
   if (name === undefined) return { kind: type === "bytes" ? "bytes" : "int" }
   if (name === "bytes") return { kind: "bytes", width: { bits: 8 * Number(size) } }

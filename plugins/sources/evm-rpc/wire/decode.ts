@@ -1,4 +1,4 @@
-import type { AbiParameter } from "viem"
+import type { AbiParameter, Hex } from "viem"
 import { decodeAbiParameters } from "viem/utils"
 import { type Fields, type FieldValue, FORM } from "../../../../core/plugin/index.ts"
 import { formName, isWord, itemType, type NamedParameter } from "./abi.ts"
@@ -139,7 +139,7 @@ const lazyRecord = <From>(
  */
 const compileDynamic = ({ signature, parameters, firstTopic }: Encoded): DecodeArguments => {
   const inData = parameters.filter(({ indexed }) => !indexed)
-  const abi = inData.map(abiParameter)
+  const decode = parametersDecoder(inData.map(abiParameter))
   const converters = inData.map(({ type, components }) => converter(type, components))
   let nextTopic = firstTopic
   let next = 0
@@ -157,7 +157,7 @@ const compileDynamic = ({ signature, parameters, firstTopic }: Encoded): DecodeA
   const Arguments = lazyRecord(formName(signature, parameters), parameters, reads)
   return (topics, data) => {
     for (const [name, topic] of bools) checkBool(topics[topic]!.slice(2), name)
-    const values = decodeAbiParameters(abi, data as `0x${string}`)
+    const values = decode(data as Hex)
     return new Arguments({ topics, values: values.map((value, i) => converters[i]!(value)) }, "")
   }
 }
@@ -172,6 +172,40 @@ interface Values {
  */
 export const abiParameter = ({ type, components }: NamedParameter): AbiParameter =>
   components.length === 0 ? { type } : { type, components: components.map(abiParameter) }
+
+/**
+ * Compiles a decoder that gives what viem's `decodeAbiParameters` does, but keeps each string as it was encoded. viem
+ * drops a leading U+FEFF, and some of its versions leading NULs, so a stranger's string could pass for `admin`.
+ */
+export const parametersDecoder = (abi: ReadonlyArray<AbiParameter>): ((data: Hex) => ReadonlyArray<unknown>) => {
+  const withBytes = abi.map(withBytesForStrings)
+  return (data) => decodeAbiParameters(withBytes, data).map((value, i) => withStrings(value, abi[i]!))
+}
+
+/** Whether a parameter is a tuple, or an array of tuples. */
+const isTuple = (
+  parameter: AbiParameter,
+): parameter is AbiParameter & { readonly components: ReadonlyArray<AbiParameter> } =>
+  parameter.type.startsWith("tuple") && "components" in parameter
+
+const withBytesForStrings = (parameter: AbiParameter): AbiParameter =>
+  isTuple(parameter)
+    ? { ...parameter, components: parameter.components.map(withBytesForStrings) }
+    : { ...parameter, type: parameter.type.replace(/^string/, "bytes") }
+
+/** Turns the bytes that were decoded in place of a parameter's strings into text. */
+const withStrings = (value: unknown, parameter: AbiParameter): unknown => {
+  if (!parameter.type.startsWith("string") && !isTuple(parameter)) return value
+  const items = itemType(parameter.type)
+  if (items !== undefined)
+    return (value as ReadonlyArray<unknown>).map((item) => withStrings(item, { ...parameter, type: items }))
+  if (!isTuple(parameter)) return Buffer.from((value as Hex).slice(2), "hex").toString()
+  const { components } = parameter
+  // viem gives a tuple as an object if all its components have names.
+  if (Array.isArray(value)) return components.map((component, i) => withStrings(value[i], component))
+  const members = value as Readonly<Record<string, unknown>>
+  return Object.fromEntries(components.map((one) => [one.name, withStrings(members[one.name!], one)]))
+}
 
 /** Turns what viem decodes into field values. */
 const converter = (type: string, components: ReadonlyArray<NamedParameter>): ((value: unknown) => FieldValue) => {

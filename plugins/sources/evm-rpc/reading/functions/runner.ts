@@ -1,5 +1,4 @@
 import { Clock, type Context, Effect, Result, Semaphore } from "effect"
-import { decodeAbiParameters } from "viem/utils"
 import { callExtension, type Egress, type Secrets, type SourceRefused } from "../../../../../core/plugin/index.ts"
 import type { Nodes } from "../../rpc/nodes.ts"
 import type { PluginFunction } from "../../selectors/reads/plugin.ts"
@@ -13,6 +12,7 @@ import {
   type Unread,
   webKey,
 } from "../../selectors/reads/request.ts"
+import { parametersDecoder } from "../../wire/decode.ts"
 import { servedHeader } from "../details/retries.ts"
 import type { BlockId } from "../state/block-proof.ts"
 import { WebOutage, WebRequests } from "./outages.ts"
@@ -113,7 +113,7 @@ export class FunctionRunner {
     const permits = this.#permits.get(name) ?? Semaphore.makeUnsafe(this.#requestsAtOnce)
     this.#permits.set(name, permits)
     const { value, usedWeb } = yield* callExtension(extension, LIMITS, (tools) =>
-      run(abi.length === 0 ? [] : decodeAbiParameters(abi, `0x${data.slice(10)}`), {
+      run(abi.length === 0 ? [] : parametersDecoder(abi)(`0x${data.slice(10)}`), {
         ...tools,
         fetch: web.watch(tools.fetch),
         client,

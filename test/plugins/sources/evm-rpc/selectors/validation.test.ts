@@ -59,7 +59,7 @@ describe("selectors", () => {
       a: { kind: "int", width: { bits: 8 } },
       b: { kind: "int", width: { bits: 256, signed: true } },
       c: { kind: "bool" },
-      d: { kind: "string" },
+      d: { kind: "string", idSkipsBom: true },
       e: { kind: "bytes" },
       f: { kind: "bytes", width: { bits: 32 } },
       g: { kind: "address" },

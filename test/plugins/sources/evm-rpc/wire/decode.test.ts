@@ -1,5 +1,6 @@
 import { assert, describe, it } from "vitest"
 import { toEventSelector } from "viem"
+import { matchIdDeriver } from "../../../../../core/model/match-id.ts"
 import { nameParameters, recordOf } from "../../../../../plugins/sources/evm-rpc/wire/abi.ts"
 import { compileArguments } from "../../../../../plugins/sources/evm-rpc/wire/decode.ts"
 import {
@@ -39,6 +40,34 @@ describe("decoding arguments", () => {
       const args = compileArguments({ signature: abi.name, parameters, firstTopic: 0 })([], `0x${data.slice(10)}`)
       assert.deepStrictEqual(plain(recordOf(parameters), args), viemCallArguments(abi, data))
     })
+
+  describe("with strings", () => {
+    const { event, decode, type } = compile("event E(string role, (uint8 rank, string[2] names)[] groups)")
+    const argumentsWith = (text: string) => {
+      const { topics, data } = encodeLog(event, [text, [{ rank: 1, names: ["a", text] }]])
+      return decode(topics, data)
+    }
+    const address = { parse: String, format: String }
+    const deriveId = matchIdDeriver(
+      { fields: { kind: "record", fields: { args: type } }, identity: ["args"], address },
+      { network: "n", monitor: "m" },
+    )
+    const idWith = (text: string) => deriveId({ primary: 1, secondary: 2 }, 0, { args: argumentsWith(text) })
+
+    it.each(["\uFEFFadmin", "\uFEFF\uFEFFadmin", "\uFEFF", "\0admin", "admin\0", ""])("keeps %j as it is", (text) => {
+      const { role, groups } = argumentsWith(text)
+      assert.deepStrictEqual([role, groups], [text, [{ rank: 1n, names: ["a", text] }]])
+    })
+
+    it("gives the match ids that 0.12.0 has stored", () => {
+      assert.deepStrictEqual(["admin", "\uFEFFadmin", "\uFEFF\uFEFFadmin", "\0admin"].map(idWith), [
+        "6aa70d0129f7b8541611a9f7312db2a783caa615651ed9ddaeefa7f1720f715f",
+        "6aa70d0129f7b8541611a9f7312db2a783caa615651ed9ddaeefa7f1720f715f",
+        "dc4a1350c67b0d8148dce867fc05d50f2f2c2e7e4d68a601defa753b34035038",
+        "391c1afeba1cce8846e04ede3dc37f82aab8210b67b8da90e472bd9e8fea0f83",
+      ])
+    })
+  })
 
   it("has no member but the arguments", () => {
     for (const text of ["event E(uint256 a)", "event E(string a)"]) {

@@ -23,3 +23,11 @@ it("testFunction names a missing tool, and refuses a result of the wrong type", 
   const negative = evmFunction({ signature: "function negative() returns (uint256)", run: () => Effect.succeed(-1n) })
   await expect(testFunction(negative, [])).rejects.toThrow("wrong type")
 })
+
+it("a function gets a string as it is, also inside a struct", async () => {
+  const nameOf = evmFunction({
+    signature: "function nameOf((string name, uint8 rank) role) returns (string)",
+    run: ([role]) => Effect.succeed(role.name),
+  })
+  expect(await testFunction(nameOf, [{ name: "\uFEFFadmin", rank: 1 }])).toBe("\uFEFFadmin")
+})
