@@ -4,8 +4,12 @@ import { CONTEXT_HEADER, CONTEXT_SIGNATURE_HEADER, signedContext } from "../../.
 const PREFIX = "whsec_"
 const BASE64 = /^(?:[A-Za-z0-9+/]{4})*(?:[A-Za-z0-9+/]{2}(?:==)?|[A-Za-z0-9+/]{3}=?)?$/
 
-/** Decodes a Standard Webhooks secret (base64, with an optional `whsec_` prefix); null if it is invalid. */
-export const signingKey = (secret: string): Uint8Array | null => {
+/**
+ * Decodes a Standard Webhooks secret (base64, with an optional `whsec_` prefix); null if it is invalid. Like `receive`,
+ * it ignores white space, because tools end or wrap base64 with line breaks.
+ */
+export const signingKey = (written: string): Uint8Array | null => {
+  const secret = written.replaceAll(/\s/g, "")
   const encoded = secret.startsWith(PREFIX) ? secret.slice(PREFIX.length) : secret
   const key = BASE64.test(encoded) ? Buffer.from(encoded, "base64") : Buffer.alloc(0)
   return key.length === 0 ? null : key

@@ -261,6 +261,17 @@ describe("a webhook's signatures", () => {
       assert.strictEqual(receiver.requests.length, 2)
     }).pipe(Effect.provide(pluginServices(SECRETS))),
   )
+
+  it.live.each([`${SECRETS.ONE}\n`, ` ${SECRETS.ONE}\r\n\r\n`, SECRETS.ONE.replace("YqrT", "Yq\nrT")])(
+    "are made with the secret %j as if it had no white space",
+    (secret) =>
+      Effect.gen(function* () {
+        const receiver = yield* startReceiver()
+        yield* deliverTo({ url: receiver.origin, signing_secrets: ["env:UNTIDY"] })
+        const { headers, body } = receiver.requests[0]!
+        new Webhook(SECRETS.ONE).verify(body.toString(), headers)
+      }).pipe(Effect.provide(pluginServices({ UNTIDY: secret }))),
+  )
 })
 
 describe("a webhook's template", () => {
