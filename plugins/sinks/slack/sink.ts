@@ -21,7 +21,10 @@ const NEW_URL = "create a new incoming webhook, and set url to it"
 const ADD_SCOPE = "give the app the scope chat:write, and install it again"
 const ASK_ADMIN = "ask an admin of the workspace to let the app post in the channel"
 const UNARCHIVE = "unarchive the channel, or choose another"
+const OTHER_USER = "choose a channel, or an active person whom the app may write to"
+const UPGRADE = "Slack has retired this method, so upgrade blockwatcher"
 
+/** The errors that every message would get, each with what to do. They block the sink, and make no dead letters. */
 const ADVICE = new Map([
   ["channel_not_found", "check that the channel exists, and invite the app to it with /invite"],
   ["not_in_channel", "invite the app to the channel with /invite"],
@@ -36,6 +39,14 @@ const ADVICE = new Map([
   ["ekm_access_denied", ASK_ADMIN],
   ["no_permission", ASK_ADMIN],
   ["access_denied", ASK_ADMIN],
+  ["app_access_restricted", ASK_ADMIN],
+  ["messages_tab_disabled", "turn on the Messages tab under App Home in the app's settings, or choose a channel"],
+  ["user_not_found", OTHER_USER],
+  ["user_disabled", OTHER_USER],
+  ["cannot_dm_bot", OTHER_USER],
+  ["two_factor_setup_required", "set up two-factor authentication for the account that installed the app"],
+  ["method_deprecated", UPGRADE],
+  ["deprecated_endpoint", UPGRADE],
   ["accesslimited", "ask an admin of the workspace to allow this server's address"],
 ])
 

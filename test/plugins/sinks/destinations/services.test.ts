@@ -171,6 +171,29 @@ describe("slack", () => {
     }),
   )
 
+  const OF_THE_CHANNEL = [
+    "messages_tab_disabled",
+    "app_access_restricted",
+    "user_disabled",
+    "user_not_found",
+    "cannot_dm_bot",
+    "two_factor_setup_required",
+    "method_deprecated",
+    "deprecated_endpoint",
+  ]
+  it.effect.each(OF_THE_CHANNEL)("keeps the messages while Slack answers %s", (error) =>
+    Effect.gen(function* () {
+      for (const [service, answer] of [
+        [slackApp, json(200, { ok: false, error })],
+        [slackWebhook, respond(400, { body: error })],
+      ] as const) {
+        const { chat, send } = yield* start(service)
+        chat.receiver.next(answer)
+        assert.include<object>(yield* Effect.flip(send(match)), { _tag: "Transient", blocked: true })
+      }
+    }).pipe(services),
+  )
+
   it.effect("finds a wrong channel in a check", () =>
     Effect.gen(function* () {
       const { check } = yield* start(
