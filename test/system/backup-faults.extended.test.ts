@@ -1,4 +1,5 @@
 import { globSync, readdirSync, statfsSync, statSync, writeFileSync } from "node:fs"
+import { getPriority } from "node:os"
 import { dirname, join } from "node:path"
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
@@ -15,14 +16,14 @@ import {
 } from "../core/storage/backup/databases.ts"
 import { nameIn } from "../support/postgres.ts"
 import { postgresServer } from "../support/postgres-server.ts"
-import { launchNode, type Process } from "../support/process.ts"
+import { BIN, launchNode, type Process } from "../support/process.ts"
 import { canMount, smallDisk } from "../support/small-disk.ts"
 import { waitFor, waitUntil } from "../support/wait.ts"
 
 const postgres = postgresServer()
 
 const command = (url: string, ...args: ReadonlyArray<string>) =>
-  launchNode([join(import.meta.dirname, "../../bin/blockwatcher.js"), ...args], {
+  launchNode([BIN, ...args], {
     cwd: "/",
     env: { BLOCKWATCHER_DATABASE_URL: url },
   })
@@ -59,6 +60,19 @@ it.live("a killed backup or restore leaves the old state or the new one, and the
     assert.oneOf(anchorsIn(target), states)
     yield* restore(onSqlite(target), file, "new-generation")
     assert.strictEqual(anchorsIn(target), states[1])
+  }),
+)
+
+it.live("a backup keeps its priority, so that it also ends on a saturated machine", () =>
+  Effect.gen(function* () {
+    const report = `data:text/javascript,import { getPriority } from "node:os";
+      process.on("exit", () => console.log("priority", getPriority()))`
+    const backup = yield* launchNode(["--import", report, BIN, "backup", yield* newPath], {
+      cwd: "/",
+      env: { BLOCKWATCHER_DATABASE_URL: `sqlite:${yield* released}` },
+    })
+    assert.strictEqual(yield* backup.ended, 0)
+    assert.include(backup.output.stdout, `priority ${getPriority()}\n`)
   }),
 )
 
