@@ -123,6 +123,26 @@ export const acknowledging = (test: Test): void => {
       assert.isNull(yield* feed.match("1"))
     }).pipe(Effect.scoped, Effect.provide(FeedHub.layer)))
 
+  test("the matches behind a long flood are counted, also as the newer ones are acknowledged", () =>
+    Effect.gen(function* () {
+      const { storage, mine, waiting } = yield* makeCriticalMatches
+      const acknowledge = Effect.fnUntraced(function* (from: number, to: number) {
+        const keys = yield* storage.matchKeys({ network: "net", after: from - 1, upTo: to, newestFirst: false }, to)
+        const pks = keys.map(({ pk }) => pk)
+        yield* storage.acknowledge("net", pks, { by: "ann", at: 0, comment: null })
+      })
+      yield* mine("theft", [1, 2, 3])
+      yield* mine("noisy", numbers(4, 1200))
+      assert.deepStrictEqual(yield* waiting, ["100+ of noisy to 1200", "3 of theft to 3"])
+      yield* acknowledge(60, 1190)
+      assert.deepStrictEqual(yield* waiting, ["66 of noisy to 1200", "3 of theft to 3"])
+      yield* mine("theft", [1201])
+      yield* mine("noisy", numbers(1202, 2400))
+      assert.deepStrictEqual(yield* waiting, ["100+ of noisy to 2400", "4 of theft to 1201"])
+      yield* acknowledge(1202, 2400)
+      assert.sameMembers(yield* waiting, ["66 of noisy to 1200", "4 of theft to 1201"])
+    }).pipe(Effect.scoped, Effect.provide(FeedHub.layer)))
+
   test("an alert is acknowledged once, but again for an update or a new life", () =>
     Effect.gen(function* () {
       const { owner, feed, mine, waiting } = yield* makeCriticalMatches
