@@ -53,7 +53,7 @@ interface Expectation {
 
 /** What is known of an address. */
 interface Contract {
-  expectedBy: Array<Expectation>
+  readonly expectedBy: Set<Expectation>
   hasCode: boolean
   /** The hashes that were looked for, and those of them that the code lacks. */
   readonly checked: Set<string>
@@ -114,10 +114,10 @@ export class CodeCheck {
   readonly #perSecond: number
   readonly #due = Latch.makeUnsafe(false)
   #interests: ReadonlyArray<Interest<Selector>> = []
-  readonly #expectations = new WeakMap<object, ReadonlyArray<Expectation>>()
-  #contracts = new Map<string, Contract>()
+  readonly #expectations = new Map<Interest<Selector>, ReadonlyArray<Expectation>>()
+  readonly #contracts = new Map<string, Contract>()
   /** The contracts that are not known to be right. */
-  #inQuestion = new Map<string, Contract>()
+  readonly #inQuestion = new Map<string, Contract>()
   /** Expectations whose contracts have news. */
   readonly #unreported = new Set<Expectation>()
 
@@ -189,32 +189,43 @@ export class CodeCheck {
     }
   })
 
+  /** Follows a change of the interests. Thousands may be unchanged, so only the contracts of the others are touched. */
   #expect(interests: ReadonlyArray<Interest<Selector>>): void {
     if (interests === this.#interests) return
-    const known = new Set(this.#interests)
     this.#interests = interests
-    const kept = new Set(interests)
-    // The contracts of a monitor that is gone are forgotten below.
-    for (const one of this.#unreported) if (!kept.has(one.interest)) this.#unreported.delete(one)
-    const before = this.#contracts
-    for (const contract of before.values()) contract.expectedBy = []
-    this.#contracts = new Map()
-    this.#inQuestion = new Map()
-    const expectations = interests.flatMap((interest) => {
-      if (!this.#expectations.has(interest.selector))
-        this.#expectations.set(interest.selector, expectationsOf(interest))
-      return this.#expectations.get(interest.selector)!.map((one) => ({ ...one, interest }))
-    })
+    const gone = new Set(this.#expectations.keys())
+    // The new ones come first, so that what is known of an edited monitor's contracts is kept.
+    for (const interest of interests) if (!gone.delete(interest)) this.#add(interest)
+    for (const interest of gone) this.#remove(interest)
+  }
+
+  #add(interest: Interest<Selector>): void {
+    const expectations = expectationsOf(interest)
+    this.#expectations.set(interest, expectations)
     for (const expectation of expectations) {
-      if (!known.has(expectation.interest)) this.#unreported.add(expectation)
+      this.#unreported.add(expectation)
       for (const address of expectation.addresses) {
-        const contract = this.#contracts.get(address) ?? before.get(address) ?? unknownContract()
+        const contract = this.#contracts.get(address) ?? unknownContract()
         this.#contracts.set(address, contract)
-        contract.expectedBy.push(expectation)
+        contract.expectedBy.add(expectation)
         if (contract.dueAt === Infinity && !contract.checked.isSupersetOf(expectation.signatures)) contract.dueAt = 0
         if (contract.dueAt < Infinity || contract.lacking.size > 0) this.#inQuestion.set(address, contract)
       }
     }
+  }
+
+  #remove(interest: Interest<Selector>): void {
+    for (const expectation of this.#expectations.get(interest)!) {
+      this.#unreported.delete(expectation)
+      for (const address of new Set(expectation.addresses)) {
+        const { expectedBy } = this.#contracts.get(address)!
+        expectedBy.delete(expectation)
+        if (expectedBy.size > 0) continue
+        this.#contracts.delete(address)
+        this.#inQuestion.delete(address)
+      }
+    }
+    this.#expectations.delete(interest)
   }
 
   readonly #read = Effect.fnUntraced(function* (this: CodeCheck, due: ReadonlyArray<[string, Contract]>, now: number) {
@@ -236,7 +247,7 @@ export class CodeCheck {
       const soonest = code === undefined ? AFTER_FAILURE_MS : SOONEST_CHECK_MS
       contract.dueAt = now + waitToCheckAgain(now - contract.firstAskedAt, soonest)
       if (code === undefined) continue
-      const hashes = new Set(contract.expectedBy.flatMap(({ signatures }) => [...signatures.keys()]))
+      const hashes = new Set(contract.expectedBy.values().flatMap(({ signatures }) => signatures.keys()))
       const proven = contract.checked.difference(contract.lacking)
       contract.hasCode = code !== "0x" || proven.size > 0
       contract.lacking = contract.hasCode ? lackingHashes(code, hashes.difference(proven)) : hashes
@@ -248,7 +259,8 @@ export class CodeCheck {
   #changed(address: string, contract: Contract): void {
     const { hasCode, checked, lacking, expectedBy } = contract
     // Code that lacks a hash will not gain it.
-    if (hasCode && expectedBy.every(({ signatures }) => checked.isSupersetOf(signatures))) contract.dueAt = Infinity
+    if (hasCode && expectedBy.values().every(({ signatures }) => checked.isSupersetOf(signatures)))
+      contract.dueAt = Infinity
     if (contract.dueAt === Infinity && lacking.size === 0) this.#inQuestion.delete(address)
     for (const expectation of expectedBy) this.#unreported.add(expectation)
   }
@@ -275,7 +287,7 @@ export class CodeCheck {
 const isCode = (answer: unknown): answer is string => typeof answer === "string" && answer.startsWith("0x")
 
 const unknownContract = (): Contract => ({
-  expectedBy: [],
+  expectedBy: new Set(),
   hasCode: true,
   checked: new Set(),
   lacking: new Set(),

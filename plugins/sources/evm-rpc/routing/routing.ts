@@ -61,6 +61,12 @@ interface WatchedInterest extends Omit<Interest<Selector>, "selector"> {
   readonly watched: Watched
 }
 
+/** Parses an interest's selector; null if it has problems. Like the details, the result is kept. */
+const watchedOf = oncePerObject(({ id, selector, mayMatch, lists }: Interest<Selector>): WatchedInterest | null => {
+  const watched = { ...readSelector(selector), views: lists }
+  return "problems" in watched ? null : { id, watched, ...(mayMatch && { mayMatch }), ...(lists && { lists }) }
+})
+
 const ALL_SERVED: ReadonlyMap<string, string> = new Map()
 
 const NO_LOGS =
@@ -195,10 +201,7 @@ export class Routing {
 
   /** Compiles the interests of a version. */
   static of({ version, interests }: InterestSet<Selector>, factories: Factories): Routing {
-    const read = interests.flatMap(({ id, selector, mayMatch, lists }) => {
-      const watched = { ...readSelector(selector), views: lists }
-      return "problems" in watched ? [] : [{ id, watched, ...(mayMatch && { mayMatch }), ...(lists && { lists }) }]
-    })
+    const read = interests.map((interest) => watchedOf(interest)).filter((one) => one !== null)
     return new Routing(version, read, factories, interests)
   }
 
