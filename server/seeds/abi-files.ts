@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from "node:util"
 import { Effect, FileSystem, Path, Predicate } from "effect"
 import { type AbiFile, abiPathsOf } from "../../core/definitions/seeds/abi-file.ts"
 import { positionsIn } from "../../core/definitions/seeds/document.ts"
@@ -86,19 +87,38 @@ export const readAbiFile = Effect.fnUntraced(
 const isEntry = (entry: unknown): boolean =>
   typeof entry === "string" ? /[({]/.test(entry) : Predicate.isObject(entry) && ("type" in entry || "name" in entry)
 
-/** Adds the ABIs that monitors and watches name with `abi: { file }` to their seed files. `read` has them by their location. */
-export const withAbiFiles = Effect.fnUntraced(function* (directory: string, seedFiles: ReadonlyArray<SeedFile>) {
+/** The paths that a seed file names with `abi: { file }`. Most files need not be parsed for that. */
+const abiPathsIn = Effect.fnUntraced(function* (file: SeedFile, before: SeedFile | undefined) {
+  if (before?.text === file.text) return Object.keys(before.abis ?? {})
+  const mayName = ["monitor", "watch"].includes(file.kind) && file.text.includes("abi") && file.text.includes("file")
+  return mayName ? (yield* readSeedFiles([file])).seeds.flatMap(({ input }) => abiPathsOf(input)) : []
+})
+
+/**
+ * Adds the ABIs that monitors and watches name with `abi: { file }` to their seed files. `read` has them by their location.
+ *
+ * @param last the result of the last call for this directory. An ABI that is the same as there stays the same object,
+ * so that thousands of files that name it are quickly compared.
+ */
+export const withAbiFiles = Effect.fnUntraced(function* (
+  directory: string,
+  seedFiles: ReadonlyArray<SeedFile>,
+  last: ReadonlyArray<SeedFile> = [],
+) {
   const { resolve } = yield* Path.Path
+  const lastByPath = new Map(last.map((file) => [file.path, file]))
   const read = new Map<string, AbiFile>()
   const files: Array<SeedFile> = []
   for (const file of seedFiles) {
-    // Most files need not be parsed twice.
-    const mayName = ["monitor", "watch"].includes(file.kind) && file.text.includes("abi") && file.text.includes("file")
-    const paths = mayName ? (yield* readSeedFiles([file])).seeds.flatMap(({ input }) => abiPathsOf(input)) : []
+    const before = lastByPath.get(file.path)
     const abis = new Map<string, AbiFile>()
-    for (const path of paths) {
+    for (const path of yield* abiPathsIn(file, before)) {
       const location = resolve(directory, path.replaceAll("\\", "/"))
-      if (!read.has(location)) read.set(location, yield* readAbiFile(location, "the seeds directory"))
+      if (!read.has(location)) {
+        const abi: AbiFile = yield* readAbiFile(location, "the seeds directory")
+        const known = before?.abis?.[path]
+        read.set(location, known !== undefined && isDeepStrictEqual(known, abi) ? known : abi)
+      }
       abis.set(path, read.get(location)!)
     }
     files.push(abis.size === 0 ? file : { ...file, abis: Object.fromEntries(abis) })

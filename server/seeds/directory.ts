@@ -1,3 +1,4 @@
+import { statSync } from "node:fs"
 import { Effect, FileSystem, Path } from "effect"
 import { isJsonSeed, isLinesSeed, type SeedFile, sizeProblem } from "../../core/definitions/seeds/read.ts"
 import { TESTS_FOLDER } from "../../core/model/monitor-test.ts"
@@ -55,11 +56,12 @@ const list = Effect.fnUntraced(function* (directory: string, abiFiles: ReadonlyA
       }),
     )
     const types = `${kind === "list" ? ".txt, .csv, " : ""}.json, .jsonc, .yaml or .yml`
+    const prefix = join(directory, folder) + sep
     for (const name of names.filter((name) => !isHidden(name)).toSorted()) {
       const path = `${folder}/${name}`
       if (holdsAbi(path)) continue
       if (/\.(jsonc?|ya?ml)$/i.test(name) || isLinesSeed({ kind, path }))
-        found.push({ kind, path, location: join(directory, path) })
+        found.push({ kind, path, location: prefix + name })
       else ignore(path, `seeds are ${types} files directly in ${folder}/`)
     }
   }
@@ -89,36 +91,56 @@ export interface SeedsDirectory {
   readonly ignored: ReadonlyArray<Ignored>
   /** The locations of the files that monitors and watches name as their `abi`. */
   readonly abiFiles: ReadonlyArray<string>
+  /** The text of each file, by its path, with a stamp that any later write changes. */
+  readonly texts: ReadonlyMap<string, { readonly stamp: string; readonly text: string }>
 }
 
+/** File systems record times in steps of up to 2 s, so within that time a second write may leave the same stamp. */
+const STAMP_STEP_MS = 2000
+
+const isSettled = (location: string): boolean =>
+  Date.now() - (statSync(location, { throwIfNoEntry: false })?.ctimeMs ?? Infinity) > STAMP_STEP_MS
+
+/** Reads the seed files of a directory. Those that nothing has written since its `last` read are taken from that. */
 export const readDirectory = Effect.fnUntraced(function* (
   directory: string,
+  last?: SeedsDirectory,
 ): Effect.fn.Return<SeedsDirectory, never, FileSystem.FileSystem | Path.Path> {
   const fileSystem = yield* FileSystem.FileSystem
   const { found, problems, ...listed } = yield* listWithoutSchemas(directory, [])
   const files: Array<SeedFile> = []
+  const texts = new Map<string, { readonly stamp: string; readonly text: string }>()
   for (const { kind, path, location } of found) {
+    const stamp = stampOf(location)
+    const known = last?.texts.get(path)
+    if (known?.stamp === stamp) {
+      files.push({ kind, path, text: known.text })
+      texts.set(path, known)
+      continue
+    }
     yield* Effect.gen(function* () {
       const large = sizeProblem({ kind, path }, Number((yield* fileSystem.stat(location)).size))
       if (large !== null) return void problems.push(large)
+      const mayKeep = yield* Effect.try(() => isSettled(location))
       const decode = isLinesSeed({ kind, path }) ? decodeTable : decodeText
       const text = decode(yield* fileSystem.readFile(location))
-      if (text === null) problems.push({ path, message: notUtf8(path) })
-      else files.push({ kind, path, text })
+      if (text === null) return void problems.push({ path, message: notUtf8(path) })
+      files.push({ kind, path, text })
+      if (mayKeep) texts.set(path, { stamp, text })
     }).pipe(
       Effect.catch((error) => Effect.sync(() => problems.push({ path, message: `cannot be read: ${error.message}` }))),
     )
   }
-  const { files: complete, read } = yield* withAbiFiles(directory, files)
+  const { files: complete, read } = yield* withAbiFiles(directory, files, last?.files)
   const abiFiles = [...read.keys()]
-  if (abiFiles.length === 0) return { files, problems, ignored: listed.ignored, abiFiles }
+  if (abiFiles.length === 0) return { files, problems, ignored: listed.ignored, abiFiles, texts }
   // A seed that is named by mistake stays a seed.
   const { found: seeds, ignored } = yield* listWithoutSchemas(
     directory,
     abiFiles.filter((file) => "abi" in read.get(file)!),
   )
   const paths = new Set(seeds.map(({ path }) => path))
-  return { files: complete.filter(({ path }) => paths.has(path)), problems, ignored, abiFiles }
+  return { files: complete.filter(({ path }) => paths.has(path)), problems, ignored, abiFiles, texts }
 })
 
 /** Text that changes whenever the result of `readDirectory` may have. It reads no file. */

@@ -5,7 +5,7 @@ import { assert, describe, it } from "@effect/vitest"
 import { Effect, Layer } from "effect"
 import evmRpc from "../../plugins/sources/evm-rpc/index.ts"
 import { checkSeeds } from "../../server/seeds.ts"
-import { launchNode, temporaryFolder, writeFiles } from "../support/process.ts"
+import { BIN, launchNode, temporaryFolder, writeFiles } from "../support/process.ts"
 import { resourcesOf, startRuntime } from "../support/runtime.ts"
 
 const NETWORK = { id: "n", module: "evm-rpc", config: { url: "http://127.0.0.1:9", chain_id: 1 } }
@@ -84,6 +84,7 @@ describe("an input with very many problems", () => {
 
 describe("input above a limit", () => {
   const NESTING = /nested more than 256 levels deep/
+  const MANY_KEYS = /this map has more than 10000 keys.*\(line [12], /
   const bomb = (line: (previous: string) => string, first: string) =>
     `id: m\nl0: &l0 ${first}\n${many(30, (i) => `l${i + 1}: &l${i + 1} ${line(`*l${i}`)}`).join("\n")}`
   const withAbi = (abi: unknown) => monitor({}, { selector: { kind: "event", abi } })
@@ -105,6 +106,8 @@ describe("input above a limit", () => {
       bomb((alias) => `{ <<: [${alias}, ${alias}] }`, "{ a: 1 }"),
       /aliases expand to more/,
     ],
+    "a map with very many keys": ["yaml", `id: m\n${many(70_000, (i) => `k${i}: 1\n`).join("")}`, MANY_KEYS],
+    "such a map in braces": ["yaml", `id: m\nlabels: { ${many(70_000, (i) => `k${i}: 1`).join(", ")} }`, MANY_KEYS],
     "aliases of a long text": ["yaml", `id: &a ${"x".repeat(100_000)}\nb: [${many(1000, () => "*a")}]`, /64 MiB/],
     "an ABI as nested text": ["json", withAbi(nested(100_000)), NESTING],
     "a large ABI": ["json", withAbi(`event A()${" ".repeat(17 * 2 ** 20)}`), /larger than 16 MiB/],
@@ -143,12 +146,31 @@ describe("input above a limit", () => {
     Effect.gen(function* () {
       const folder = yield* temporaryFolder
       yield* writeFiles(folder, { "lists/l.yaml": "- 1\n".repeat(1_000_000) })
-      const args = ["--max-old-space-size=200", join(import.meta.dirname, "../../bin/blockwatcher.js"), "check"]
+      const args = ["--max-old-space-size=200", BIN, "check"]
       const check = yield* launchNode(args, { cwd: folder, env: { BLOCKWATCHER_SEEDS_DIR: folder } })
       assert.strictEqual(yield* check.ended, 1)
       assert.match(check.output.stdout + check.output.stderr, /lists\/l\.yaml: .*too large for a heap of/)
     }),
   )
+
+  const values = () => many(1_500_000, (i) => `0x${digits(i)}`)
+  const LISTS: Record<string, () => Record<string, unknown>> = {
+    lines: () => ({ "lists/l.txt": values().join("\n") }),
+    JSON: () => ({ "lists/l.json": values() }),
+    "several files": () =>
+      Object.fromEntries(many(10, (i) => [`lists/l${i}.txt`, values().slice(-150_000).join("\n")])),
+  }
+  for (const [name, files] of Object.entries(LISTS))
+    it.live(`is refused if its lists would fill the heap: ${name}`, () =>
+      Effect.gen(function* () {
+        const folder = yield* temporaryFolder
+        yield* writeFiles(folder, files())
+        const args = ["--max-old-space-size=150", BIN, "check"]
+        const check = yield* launchNode(args, { cwd: folder, env: { BLOCKWATCHER_SEEDS_DIR: folder } })
+        assert.strictEqual(yield* check.ended, 1)
+        assert.match(check.output.stdout + check.output.stderr, /lists\/l.*raise Node's --max-old-space-size to \d+/)
+      }),
+    )
 
   it.live("is refused in the resources of a program", () =>
     Effect.gen(function* () {
@@ -172,6 +194,19 @@ describe("input above a limit", () => {
     }),
   )
 })
+
+it.live("a map in YAML may have 10,000 keys, and a sequence more values", () =>
+  Effect.gen(function* () {
+    const names = many(10_000, (i) => `"0x${digits(i)}": n${i}`)
+    const start = `id: n\nmodule: evm-rpc\nconfig: ${JSON.stringify(NETWORK.config)}\nnames:`
+    const files = {
+      "networks/a.yaml": `${start.replace("n", "a")}\n${names.map((name) => `  ${name}\n`).join("")}  # the end\n`,
+      "networks/b.yaml": `${start.replace("n", "b")} { ${names.join(", ")}, }`,
+      "lists/l.yaml": `[${many(20_000, (i) => `v${i}`).join(", ")}]`,
+    }
+    assert.deepEqual(yield* problemsOf(files), [])
+  }),
+)
 
 it.live("monitors in YAML may share an anchor thousands of times", () =>
   Effect.gen(function* () {

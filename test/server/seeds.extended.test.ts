@@ -1,4 +1,4 @@
-import { mkdir, mkdtemp, rename, rm, writeFile } from "node:fs/promises"
+import { mkdir, mkdtemp, rename, rm, stat, utimes, writeFile } from "node:fs/promises"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { NodeServices } from "@effect/platform-node"
@@ -103,6 +103,25 @@ describe("the seeds directory", () => {
     await writeFile(join(directory, "b.tmp"), `{"id":"b","replaced":1}`)
     await rename(join(directory, "b.tmp"), join(directory, "networks/b.json"))
     await waitUntilAsync("the replaced file was applied", () => engine.seeds.at(-1)![1]!.text.includes("replaced"))
+    await close()
+  })
+
+  it("sees an edit that keeps the size and the time of a file that was read long ago", async () => {
+    const file = join(directory, "networks/a.json")
+    await utimes(file, 1, 1)
+    const { ctimeMs } = await stat(file)
+    await waitUntilAsync("the file has settled", () => Date.now() - ctimeMs > 2100)
+    const engine = new FakeEngine()
+    const { close } = await follow(engine)
+    for (const text of [`{"id":"x"}`, `{"id":"y"}`]) {
+      await writeFile(file, text)
+      await utimes(file, 1, 1)
+      await waitUntilAsync("the edit was applied", () => engine.seeds.at(-1)![0]!.text === text)
+    }
+    assert.deepEqual(
+      engine.seeds.at(-1)!.map(({ text }) => text),
+      [`{"id":"y"}`, `{"id":"b"}`, `{"id":"m"}`],
+    )
     await close()
   })
 

@@ -1,4 +1,5 @@
 import { createHash, hash } from "node:crypto"
+import { isDeepStrictEqual } from "node:util"
 import { Effect, Predicate } from "effect"
 import { forEachYielding } from "../../base/for-each-yielding.ts"
 import { canonicalJson } from "../../model/canonical.ts"
@@ -9,6 +10,7 @@ import { dataMessage, hasDataEntries, isDataText, noResourceMessage, REQUIRED_KE
 import { type Diagnostic, type SeedDocument, positionsIn } from "./document.ts"
 import { toDefinition } from "./keys.ts"
 import { parseLines } from "./lines.ts"
+import { listHeapProblem } from "./list-heap.ts"
 import { textWithoutSchemaKey, withoutSchemaKey } from "./schema-key.ts"
 
 /** A file that defines resources of one kind, as it was read. */
@@ -67,21 +69,42 @@ export const sizeProblem = ({ kind, path }: Omit<SeedFile, "text">, bytes: numbe
   return bytes > limit ? { path, message: `${tooLarge(limit)}${advice}` } : null
 }
 
-/** Parses seed files into definitions. The definitions of a file with problems are included where possible. */
-export const readSeedFiles = Effect.fnUntraced(function* (files: ReadonlyArray<SeedFile>): Effect.fn.Return<ReadSeeds> {
-  const jsonPaths = new Set(files.filter(isJsonSeed).map(({ path }) => path))
+/** What the files of a folder held when they were last parsed, by their path. */
+export type ParsedFiles = Map<string, { readonly file: SeedFile; readonly read: ReadSeeds }>
+
+/**
+ * Parses seed files into definitions. The definitions of a file with problems are included where possible.
+ *
+ * @param parsed is brought up to date, and saves parsing the files whose content is the same. It leaves out lists, which
+ * would take twice their memory.
+ */
+export const readSeedFiles = Effect.fnUntraced(function* (
+  files: ReadonlyArray<SeedFile>,
+  parsed: ParsedFiles = new Map(),
+): Effect.fn.Return<ReadSeeds> {
+  const paths = new Set(files.map(({ path }) => path))
+  for (const path of parsed.keys()) if (!paths.has(path)) parsed.delete(path)
+  const lists = files.filter((file) => file.kind === "list" && sizeProblem(file, file.text.length) === null)
+  const ofHeap = listHeapProblem(lists)
   const readOne = (file: SeedFile) => {
     const large = sizeProblem(file, file.text.length)
     if (large !== null) return Effect.succeed(refused(large))
+    if (file.kind === "list" && ofHeap !== null)
+      return Effect.succeed(file.path === ofHeap.path ? refused(ofHeap) : NOTHING_READ)
     if (isLinesSeed(file)) return readLines(file)
     // Some deployments generate their JSON from YAML in the same folder.
     const generated = file.path.replace(/\.\w+$/, ".json")
-    return !isJsonSeed(file) && jsonPaths.has(generated)
-      ? Effect.succeed(ignored(file, `${generated} has the same name; rename or remove one of them`))
-      : readFile(file)
+    if (generated !== file.path && paths.has(generated))
+      return Effect.succeed(ignored(file, `${generated} has the same name; rename or remove one of them`))
+    const known = parsed.get(file.path)
+    if (known !== undefined && isDeepStrictEqual(known.file, file)) return Effect.succeed(known.read)
+    return Effect.tap(readFile(file), (read) => {
+      if (file.kind !== "list") parsed.set(file.path, { file: { ...file }, read })
+      // Thousands of files take seconds, in which deliveries and the renewal of leases must go on.
+      return Effect.yieldNow
+    })
   }
-  // Thousands of files take seconds, in which deliveries and the renewal of leases must go on.
-  const read = yield* Effect.forEach(files, (file) => Effect.tap(readOne(file), Effect.yieldNow))
+  const read = yield* Effect.forEach(files, readOne)
   const seeds = read.flatMap(({ seeds }) => seeds)
   return {
     seeds,
@@ -91,7 +114,9 @@ export const readSeedFiles = Effect.fnUntraced(function* (files: ReadonlyArray<S
   }
 })
 
-const refused = (problem: Problem): ReadSeeds => ({ seeds: [], problems: [problem], warnings: [], ignored: [] })
+const NOTHING_READ: ReadSeeds = { seeds: [], problems: [], warnings: [], ignored: [] }
+
+const refused = (problem: Problem): ReadSeeds => ({ ...NOTHING_READ, problems: [problem] })
 
 const ignored = ({ path }: SeedFile, reason: string): ReadSeeds => ({
   seeds: [],

@@ -2,7 +2,7 @@
  * Parses a YAML seed file into JSON values. Plain parsing would silently misread some of what people write, and a small
  * file could exhaust the memory through its aliases. So the steps are:
  *
- * 1. Refuse a text that is nested too deeply or is too large for the heap.
+ * 1. Refuse a text that is nested too deeply, has a map with too many keys, or is too large for the heap.
  * 2. Report each document's first syntax error, or else what would be misread, such as a repeated key.
  * 3. Warn if YAML joins a line of an expression to the `//` comment before it.
  * 4. Keep as text the numbers that would lose digits, and convert the rest, with a limit on what aliases expand to.
@@ -60,9 +60,22 @@ const HEAP_PER_LEXEME = 600
 /** Throws `Unreadable` if a text is too large for the heap. Counting its lexemes is fast, and needs no memory. */
 const requireHeapFor = (text: string): void => {
   const heap = getHeapStatistics().heap_size_limit
+  // No character makes more than two lexemes.
+  if (2 * text.length * HEAP_PER_LEXEME < heap) return
   if (!new Lexer().lex(text).some((_, count) => count * HEAP_PER_LEXEME > heap)) return
   const advice = "write it as JSON, move its addresses to a .txt list, or raise Node's --max-old-space-size"
   throw new Unreadable(0, `it is too large for a heap of ${Math.round(heap / 2 ** 20)} MiB; ${advice}`)
+}
+
+/** The keys of the largest map that a definition has: a network's `names`. */
+const MAX_KEYS = 10_000
+
+/** Throws `Unreadable` for a map that can only be data. The parser may have added an empty item at its end. */
+const requireFewKeys = (token: CST.Token | undefined): void => {
+  const isMapToken = token?.type === "block-map" || (token?.type === "flow-collection" && token.start.source === "{")
+  if (!isMapToken || token.items.length <= MAX_KEYS + 1) return
+  const advice = "addresses belong in a .txt or .csv file in lists/"
+  throw new Unreadable(token.offset, `this map has more than ${MAX_KEYS} keys, which is the limit; ${advice}`)
 }
 
 /** Parses a text, unless it is too deep or too large for the steps that follow. Throws `Unreadable`. */
@@ -73,6 +86,7 @@ function* tokensOf(text: string): Generator<CST.Token> {
     yield* parser.next(lexeme)
     // The stack also holds the document and a scalar.
     if (parser.stack.length > MAX_NESTING + 2) throw new Unreadable(parser.offset, `it ${tooDeep()}`)
+    requireFewKeys(parser.stack.at(-1))
   }
   yield* parser.end()
 }
@@ -167,10 +181,11 @@ export const parse = (text: string): ParsedFile => {
    * text.
    */
   const trees: Array<Document.Parsed> = []
-  const rest = treesOf(text)
+  let rest: ReturnType<typeof treesOf> | undefined
   const offsetsIn =
     (index: number): SeedDocument["offsetOf"] =>
     (path) => {
+      rest ??= treesOf(text)
       while (trees.length <= index) trees.push(rest.next().value!)
       return offsetOf(trees[index]!.getIn(path, true))
     }

@@ -32,7 +32,7 @@ export const checksumOf = (text: string): string => {
 }
 
 export const originOf = (text: string): Pick<ExistingMonitor, "origin"> =>
-  Option.match(decodeOrigin(ORIGIN.exec(text)?.[1]), {
+  Option.match(Option.flatMap(Option.fromNullishOr(ORIGIN.exec(text)?.[1]), decodeOrigin), {
     onNone: () => ({}),
     onSome: (origin) => ({
       origin: { ...origin, isEdited: CHECKSUM.exec(text)?.[1] !== checksumOf(text.replace(CHECKSUM, "")) },
