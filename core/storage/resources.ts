@@ -48,7 +48,6 @@ import {
 } from "./entities/resources.ts"
 import { CounterEntity } from "./entities/rows.ts"
 import { StaleResources, StorageError } from "./error.ts"
-import { type CancelledFailures, cancelFailedActions, cancelledWarning } from "./failed-actions.ts"
 import { dropHits, removeHits } from "./gate-rows.ts"
 import { changeLists, changesOnlyValues, hasStaleList, removeListMarks } from "./lists.ts"
 import { removePlots, resetActivity } from "./operations/monitor-activity.ts"
@@ -267,15 +266,14 @@ const changeWatches = async (em: EntityManager, changes: ResourceChanges): Promi
   )
 }
 
-/** Writes a set of changes in the current transaction, and returns the failed deliveries that it has cancelled. */
+/** Writes a set of changes in the current transaction. */
 const apply = async <Manager extends EntityManager>(
   em: Manager,
   { release, removeNetwork, removeReceipts }: RowChanges<Manager>,
   changes: ResourceChanges,
   now: number,
-): Promise<ReadonlyArray<CancelledFailures>> => {
+): Promise<void> => {
   await release(em, changes, now)
-  const cancelled = await cancelFailedActions(em, changes, now)
   await inBatches(changes.deleteMonitors ?? [], async (ids) => {
     for (const row of await em.find(MonitorEntity, { id: { $in: [...ids] } }, { disableIdentityMap: true }))
       await keepPast(em, row)
@@ -322,7 +320,6 @@ const apply = async <Manager extends EntityManager>(
     })
   }
   await inBatches(changes.seeds ?? [], (seeds) => putSeeds(em, seeds))
-  return cancelled
 }
 
 interface MonitorRow extends ResourceRow {
@@ -412,19 +409,10 @@ export const makeResources = <Manager extends EntityManager>(
       const next = changesOnlyValues(changes) ? current : current + 1
       await em.nativeUpdate(CounterEntity, { name: RESOURCES }, { value: next })
       if (next !== current) await logChange(em, next, changes)
-      const cancelled = await apply(em, rows, changes, now)
+      await apply(em, rows, changes, now)
       await putAuditRows(em, changes.audit ?? [])
-      return Result.succeed({ version: next, cancelled })
-    }).pipe(
-      Effect.flatMap(
-        Effect.fnUntraced(function* (changed) {
-          if (Result.isFailure(changed)) return yield* changed.failure
-          const { version, cancelled } = changed.success
-          for (const failures of cancelled) yield* Effect.logWarning(cancelledWarning(failures))
-          return version
-        }),
-      ),
-    )
+      return Result.succeed(next)
+    }).pipe(Effect.flatMap((changed) => Effect.fromResult(changed)))
 
   return {
     resources: Effect.map(since(null), Struct.omit(["stamp", "ids", "seeds"])),

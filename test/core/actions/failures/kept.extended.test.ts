@@ -1,5 +1,5 @@
 import { assert, it } from "@effect/vitest"
-import { Effect, Logger, Schema } from "effect"
+import { Effect, Schema } from "effect"
 import { Action, faults, Provider, type Storage } from "../../../../core/index.ts"
 import { waitForEnd } from "../../../support/network.ts"
 import { transfer } from "../../../support/scripted-network.ts"
@@ -108,18 +108,24 @@ describeEachDatabase("a failed delivery on %s", (database) => {
   )
 
   it.live.each(["deleted", "discarded", "deleted by a process without actions", "pruned"])(
-    "is cancelled with a warning when its monitor is %s, unless it is a revert",
-    (way) => {
-      const log: Array<string> = []
-      return Effect.gen(function* () {
-        const { start, watching } = yield* withFailures
+    "stays under its fault when its monitor is %s, and can still be retried",
+    (way) =>
+      Effect.gen(function* () {
+        const { start, ledger, watching } = yield* withFailures
         const program = watching(way === "pruned" ? { id: "large", predicate: "args.value > 9" } : { id: "all" })
-        const { resources, states } = yield* start(way.endsWith("without actions") ? {} : program)
-        if (way !== "pruned") yield* resources.deleteMonitor("all", { discard: way === "discarded" })
-        assert.deepStrictEqual(yield* states, ["match cancelled", "match cancelled", "retracted failed"])
-        assert.include(log.join(), "deleting monitor all has cancelled 2 failed deliveries to action credit")
-      }).pipe(Effect.provide(Logger.layer([Logger.make(({ message }) => log.push(String(message)))])))
-    },
+        yield* Effect.gen(function* () {
+          const { runtime, resources, states } = yield* start(way.endsWith("without actions") ? {} : program)
+          if (way !== "pruned") yield* resources.deleteMonitor("all", { discard: way === "discarded" })
+          assert.deepStrictEqual(yield* states, ["match failed", "match failed", "retracted failed"])
+          const fault = (yield* Effect.provide(faults, runtime)).find(({ cause }) => cause === "action_failed")
+          assert.include(fault?.text, "3 failed deliveries")
+        }).pipe(Effect.scoped)
+
+        ledger.isDown = false
+        const { actions, untilStates } = yield* start(watching({ id: "all", enabled: false }))
+        yield* actions.retryAll({ states: ["failed"] })
+        yield* untilStates("match succeeded", "match succeeded", "retracted succeeded")
+      }),
   )
 
   it.live("stays when another monitor is deleted or its own is renamed, and can be retried", () =>
@@ -151,7 +157,7 @@ describeEachDatabase("a failed delivery on %s", (database) => {
       const { start, watching } = yield* withFailures
       const { resources, states } = yield* start(watching({ id: "all" }))
       yield* resources.deleteMonitor("all")
-      assert.include((yield* Effect.flip(resources.deleteNetwork("test"))).message, "1 unfinished action deliver")
+      assert.include((yield* Effect.flip(resources.deleteNetwork("test"))).message, "3 unfinished action deliver")
       yield* resources.deleteNetwork("test", { discard: true })
       assert.isEmpty(yield* states)
     }),

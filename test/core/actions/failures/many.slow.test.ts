@@ -123,7 +123,7 @@ describeEachDatabase("many failed deliveries on %s", (database) => {
     }),
   )
 
-  it.effect("of matches are not read by each pruning of their network, and are all cancelled with their monitor", () =>
+  it.effect("of matches are not read by each pruning of their network", () =>
     Effect.gen(function* () {
       const { storage, store, sql, rowsOf } = yield* setUp(database)
       const owner = yield* claim(storage, "net")
@@ -151,12 +151,6 @@ describeEachDatabase("many failed deliveries on %s", (database) => {
       yield* sql("update blockwatcher_action_deliveries set state = 'succeeded' where pk = 2")
       const keptAt = (before: number) => store.read("kept", (session) => readKept(session, [0, 1, 2], before))
       assert.deepStrictEqual([yield* keptAt(0), yield* keptAt(WEEK_MS)], [new Set([1, 2]), new Set([1])])
-
-      yield* storage.change({ deleteMonitors: ["transfers"] })
-      assert.strictEqual(
-        yield* sql("delete from blockwatcher_action_deliveries where state = 'cancelled'"),
-        FAILED_MATCHES - 1,
-      )
     }),
   )
 })
