@@ -60,6 +60,7 @@ const CHECKED = {
   deadLetters: {
     list: [{ ...LETTERS, first: true, after: true }],
     groups: [LETTERS],
+    replay: [null, { sendUnjudged: true }],
     replayAll: [LETTERS, null, null, { sendUnjudged: true }],
     discardAll: [LETTERS, { all: true, first: true, until: true }],
   },

@@ -46,10 +46,11 @@ export interface DeadLettersRequest extends LetterSelection {
 
 /** How a replay ended. */
 export interface DeadLetterReplay {
+  /** Whether it was delivered. An unjudged event that turns out to match is only queued, like a new match. */
   readonly delivered: boolean
   /** The updated dead letter, if the replay failed. */
   readonly deadLetter: DeadLetter | null
-  /** Set if a payment was sent although its monitor had failed on it, so that it may be no match. */
+  /** Set if an unjudged event turned out not to match, so that it was removed without being sent. */
   readonly warning?: string
 }
 
@@ -90,9 +91,12 @@ export class DeadLetters extends Context.Service<
     /**
      * Sends a dead letter again with its sink's current config and full retries, and removes it on success. Replays run
      * one at a time per network and sink, alongside normal deliveries. `Conflict` while the sink is unavailable.
+     * An event on which a read, the predicate or the gate failed is judged anew for all its sinks, and sent only if it
+     * matches. `sendUnjudged` sends it as it is.
      */
     readonly replay: (
       id: string,
+      options?: { readonly sendUnjudged?: boolean },
     ) => Effect.Effect<DeadLetterReplay, NotReplayable | NotFound | Conflict | NotOwner | StorageError>
     /**
      * Replays a network's oldest `first` dead letters (clamped to 1 to 10,000) after the cursor `after`. Those that

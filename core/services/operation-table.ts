@@ -158,7 +158,7 @@ const OPERATIONS = {
     list: owner,
     groups: local,
     networks: local,
-    replay: { ...owner, audit: ["replayDeadLetter", byId] },
+    replay: { ...owner, audit: ["replayDeadLetter", (id, options) => ({ id, ...options })] },
     replayAll: {
       ...owner,
       audit: ["replayDeadLetters", (filter, first, _after, options) => ({ ...filter, first, ...options })],

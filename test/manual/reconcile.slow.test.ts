@@ -61,7 +61,7 @@ it.live("reconcile finds a missing and a wrong credit, and passes once they are 
   }),
 )
 
-it.live("a replay by group runs the predicate again, and a replay by id does not", () =>
+it.live("a replay runs the predicate again, by id and by group", () =>
   Effect.gen(function* () {
     const { chain, edit, run, start, waitForDeposits, waitUntilRead } = yield* makeDepositService()
     const dividesByZero = "1 / (payment.amount % 2) == 1"
@@ -75,13 +75,12 @@ it.live("a replay by group runs the predicate again, and a replay by id does not
     yield* start
 
     const letters = yield* run("npx blockwatcher dead-letters list")
-    yield* run(`npx blockwatcher dead-letters replay ${/^(\S+) .* unjudged /m.exec(letters)![1]}`)
-    yield* waitForDeposits("alice 2")
+    yield* run(`npx blockwatcher dead-letters replay ${/^(\S+) .* unjudged /m.exec(letters)![1]}`, { exitCode: 1 })
 
     const [listGroups, replayGroup] = command("--group").split("\n")
     const groups = yield* run(`${listGroups} --json`)
     const [{ id }] = (JSON.parse(groups) as { groups: [{ id: string }] }).groups
     assert.include(yield* run(replaced(replayGroup!, "GROUP", '"$GROUP"'), { env: { GROUP: id } }), "1 do not")
-    yield* waitForDeposits("alice 2", "alice 400000000")
+    yield* waitForDeposits("alice 400000000")
   }),
 )

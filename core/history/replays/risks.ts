@@ -1,13 +1,8 @@
-/* Finds the dead letters whose discard, or whose replay by id, can leave a ledger wrong. */
+/* Finds the dead letters whose discard can leave a ledger wrong. */
 import { Effect } from "effect"
-import type { Catalog } from "../../definitions/catalog/catalog.ts"
-import { includesPayment } from "../../definitions/warnings/payment-monitor.ts"
 import type { DeadLetterFilter, DeadLetterRow, LetterFilter } from "../../storage/dead-letter.ts"
-import { isUnjudged, summaryOfReason } from "../../storage/letter-reason.ts"
 import type { Storage } from "../../storage/storage.ts"
-import type { Replayed } from "./replays.ts"
-import { groupId } from "./selection.ts"
-import { discardWarnings, STAYS_UNCHECKED, unjudgedPaymentWarning, type UnsentRetraction } from "./warning-texts.ts"
+import { discardWarnings, type UnsentRetraction } from "./warning-texts.ts"
 
 type Store = Storage["Service"]
 
@@ -71,19 +66,3 @@ export const queuedRetractionsAtRisk = Effect.fnUntraced(function* (
 
 export const warnOfDiscarded = (retractions: ReadonlyArray<UnsentRetraction>): Effect.Effect<void> =>
   Effect.forEach(discardWarnings(retractions), (text) => Effect.logWarning(text), { discard: true })
-
-/** Whether a dead letter is of a payment. Its payload tells so even if the monitor was changed or deleted since. */
-const isPayment = (catalog: Catalog, { monitor, payload }: DeadLetterRow): boolean => {
-  const entry = catalog.monitors.get(monitor)
-  if (entry !== undefined && includesPayment(entry)) return true
-  return payload !== null && "payment_id" in JSON.parse(payload)
-}
-
-/** The warning for a replay of this dead letter by its id, if it has one. A failed attempt may have arrived too. */
-export const replayWarning = (catalog: Catalog, letter: DeadLetterRow, { _tag }: Replayed): string | undefined => {
-  if (_tag !== "Delivered" && _tag !== "Dead") return undefined
-  if (!isUnjudged(letter) || !isPayment(catalog, letter)) return undefined
-  const group = groupId({ sink: letter.sink, summary: summaryOfReason(letter.reason) })
-  const warning = unjudgedPaymentWarning(letter, group)
-  return _tag === "Dead" ? `${warning}; ${STAYS_UNCHECKED}` : warning
-}

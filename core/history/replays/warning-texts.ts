@@ -1,4 +1,4 @@
-/* What the runtime and the command `dead-letters` say when a discard or a replay can leave a ledger wrong. */
+/* What the runtime and the command `dead-letters` say when a discard can leave a ledger wrong. */
 import { counted } from "../../base/format.ts"
 import { firstFew, shellWord } from "../../base/text.ts"
 import type { DeadLetterRow } from "../../storage/dead-letter.ts"
@@ -28,13 +28,3 @@ export const discardWarnings = (retractions: ReadonlyArray<UnsentRetraction>): R
       `credits, and ${offerCommand(first)} sends dead retractions again instead of discarding them`
     )
   })
-
-/** The warning for a payment that a replay by id has sent, although its monitor had failed on it. */
-export const unjudgedPaymentWarning = ({ matchId, monitor, sink }: DeadLetterRow, group: string): string =>
-  `monitor ${monitor} failed on the payment of match ${matchId}, and a replay by id sends it to sink ${sink} unchecked, ` +
-  "so a payment that the monitor would reject, such as one from a blocked sender, may be credited; check it, and undo " +
-  `it if necessary; a replay by group sends only what matches: \`blockwatcher dead-letters replay --group ${shellWord(group)}\``
-
-/** What that warning adds if the replay has failed. The dead letter then has the sink's reason, and passes for a match. */
-export const STAYS_UNCHECKED =
-  "this payment has left that group, and any later replay sends it unchecked too, so discard it if it is no match"

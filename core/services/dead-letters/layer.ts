@@ -2,6 +2,7 @@ import { Effect, Fiber, Layer, Struct } from "effect"
 import { counted } from "../../base/format.ts"
 import { byDefinition } from "../../flow/delivery/attempt-policy.ts"
 import { type DeadLetterRow, type LetterFilter, noReplay } from "../../storage/dead-letter.ts"
+import { isUnjudged } from "../../storage/letter-reason.ts"
 import { type Owner, Storage } from "../../storage/storage.ts"
 import {
   deadLetterCursor,
@@ -17,18 +18,15 @@ import { awaitSlice } from "../../history/feed/time-slices.ts"
 import { letterSize, mergedLetters } from "../../history/replays/letter-pages.ts"
 import { replayAll } from "../../history/replays/replay-all.ts"
 import { sinkRefusal } from "../../history/replays/replays.ts"
-import {
-  neededRetractions,
-  nextNeededRetractions,
-  replayWarning,
-  warnOfDiscarded,
-} from "../../history/replays/risks.ts"
+import { neededRetractions, nextNeededRetractions, warnOfDiscarded } from "../../history/replays/risks.ts"
 import { filterOf, groupId, type LetterSelection } from "../../history/replays/selection.ts"
 import { deadRetractionWarning } from "../../history/replays/warning-texts.ts"
 import { type Change, type DeadLetter, DeadLetters, type DeadLettersRequest } from "../dead-letters.ts"
 
 /** Rows per transaction, which keeps each to a few ms. */
 const STEP = 256
+
+const NO_MATCH = "the event does not match its monitor, so its dead letters were removed, and nothing was sent"
 
 const badCursor = new InvalidPosition({
   reason: "this is not a dead-letter cursor: pass the cursor of an item, or null to begin with the oldest",
@@ -186,26 +184,34 @@ const make = Effect.gen(function* () {
       return groups.map((group) => ({ ...group, id: groupId(group) }))
     }),
 
-    replay: Effect.fn("DeadLetters.replay")(function* (id) {
+    replay: Effect.fn("DeadLetters.replay")(function* (id, { sendUnjudged = false } = {}) {
       const { network, seq } = yield* keyOf(id)
-      const { replays } = yield* ownershipOf(network)
+      const { replays, judge } = yield* ownershipOf(network)
       const letter = yield* storage.deadLetter(network, seq)
       if (letter === null) return yield* missing(id)
       const code = noReplay(letter)
       if (code !== null) return yield* new NotReplayable({ id, code })
       if (replays.isUnderWay(seq)) return yield* underWay(id)
       yield* requireAvailable(letter.sink)
+      const failedAgain = Effect.gen(function* () {
+        const kept = yield* storage.deadLetter(network, seq)
+        return { delivered: false, deadLetter: kept === null ? null : (yield* viewsOf(network))(kept) }
+      })
+      if (isUnjudged(letter) && !sendUnjudged) {
+        // Forked, so that the replay continues if the caller goes away.
+        const judgements = yield* Fiber.join(yield* Effect.forkIn(judge([letter]), scope))
+        const judgement = judgements.get(letter.matchId)!
+        if (judgement === "matched") return { delivered: true, deadLetter: null }
+        if (judgement === "unmatched") return { delivered: false, deadLetter: null, warning: NO_MATCH }
+        if (judgement === "failed") return yield* failedAgain
+        return yield* new Conflict({ reason: judgement.left })
+      }
       const replayed = yield* replays.send(letter, byDefinition)
-      const warning = replayWarning(catalog, letter, replayed)
-      if (warning !== undefined) yield* Effect.logWarning(warning)
-      const warned = warning === undefined ? {} : { warning }
       switch (replayed._tag) {
         case "Delivered":
-          return { delivered: true, deadLetter: null, ...warned }
-        case "Dead": {
-          const kept = yield* storage.deadLetter(network, seq)
-          return { delivered: false, deadLetter: kept === null ? null : (yield* viewsOf(network))(kept), ...warned }
-        }
+          return { delivered: true, deadLetter: null }
+        case "Dead":
+          return yield* failedAgain
         case "Left":
           return yield* new Conflict({ reason: replayed.reason })
         case "Refused":

@@ -72,7 +72,7 @@ const forwardDeadLetters = Effect.gen(function* () {
   const owners = yield* Owners
 
   const list = owners.serve(operations.deadLetters, (network, request) => local.list({ ...request, network }))
-  const replay = owners.serve(operations.replayDeadLetter, (_, id) => local.replay(id))
+  const replay = owners.serve(operations.replayDeadLetter, (_, { id, ...options }) => local.replay(id, options))
   const replayHere = (network: string, input: typeof operations.replaySelection.input.Type) => {
     const { first, after, sendUnjudged = false, ...selection } = input
     return local.replayAll({ ...selection, network }, first, after, { sendUnjudged })
@@ -97,9 +97,9 @@ const forwardDeadLetters = Effect.gen(function* () {
             Effect.timeout(QUERY_WAIT_MS),
             Effect.catchTag(["TimeoutError", "NotOwner", "Conflict"], () => local.list(request)),
           ),
-    replay: (id) => {
+    replay: (id, { sendUnjudged = false } = {}) => {
       const key = parseDeadLetterId(id)
-      return key === null ? local.replay(id) : replay(key.network, id)
+      return key === null ? local.replay(id) : replay(key.network, { id, sendUnjudged })
     },
     discard: (id) => {
       const key = parseDeadLetterId(id)

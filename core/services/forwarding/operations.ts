@@ -294,7 +294,7 @@ export const deadLetters = {
 export const replayDeadLetter = {
   ...stepwise,
   name: "replayDeadLetter",
-  input: Schema.String,
+  input: Schema.Struct({ id: Schema.String, sendUnjudged: Schema.Boolean }),
   output: Schema.Struct({
     delivered: Schema.Boolean,
     deadLetter: Schema.NullOr(DeadLetter),

@@ -11,7 +11,9 @@ const DeadLetterReplayType = builder.objectRef<DeadLetterReplay>("DeadLetterRepl
   description: "The result of replaying a dead letter.",
   fields: (t) => ({
     delivered: t.exposeBoolean("delivered", {
-      description: "Whether it was delivered, which removes the dead letter.",
+      description:
+        "Whether it was delivered, which removes the dead letter. An unjudged event that turns out to match is only " +
+        "queued, like a new match.",
     }),
     deadLetter: t.expose("deadLetter", {
       type: DeadLetterType,
@@ -20,7 +22,7 @@ const DeadLetterReplayType = builder.objectRef<DeadLetterReplay>("DeadLetterRepl
     }),
     warning: t.string({
       nullable: true,
-      description: "Set if a payment was sent although its monitor had failed on it, so that it may be no match.",
+      description: "Set if an unjudged event turned out not to match, so that it was removed without being sent.",
       resolve: ({ warning }) => warning ?? null,
     }),
   }),
@@ -76,10 +78,16 @@ mutation("replayDeadLetter", {
     "Sends a dead letter again with its sink's current config and full retries, and returns the outcome. The " +
     "replay continues if the client disconnects. The receiver gets the same id and bytes, with a new " +
     "`blockwatcher-attempt`. CONFLICT while the sink is paused, FAILED or missing. RETRACTED, " +
-    "NO_REPLAY_RETRACTED or NO_REPLAY_PAYLOAD as shown in `whyNot`. Unlike `replayDeadLetters`, it sends an " +
-    "unjudged event as it is.",
-  args: { id: arg.id({ description: "The dead letter's id." }) },
-  resolve: ({ id }) => DeadLetters.use((letters) => letters.replay(id)),
+    "NO_REPLAY_RETRACTED or NO_REPLAY_PAYLOAD as shown in `whyNot`. An event on which a read, the predicate or " +
+    "the gate failed is judged anew for all its sinks, and sent only if it matches.",
+  args: {
+    id: arg.id({ description: "The dead letter's id." }),
+    sendUnjudged: arg.boolean({
+      required: false,
+      description: "Sends an unjudged event as it is, although it may not be a match.",
+    }),
+  },
+  resolve: ({ id, sendUnjudged }) => DeadLetters.use((letters) => letters.replay(id, defined({ sendUnjudged }))),
 })
 
 mutation("replayDeadLetters", {

@@ -212,7 +212,7 @@ describe("matches for a program's actions", () => {
       assert.deepStrictEqual(yield* db.texts, ["2 → credit notify"])
       const [letter] = yield* lettersOf(runtime)
       assert.deepInclude(letter, { sink: "actions", attempts: 0, replayable: true })
-      assert.deepStrictEqual(yield* Context.get(runtime, DeadLetters).replay(letter!.id), {
+      assert.deepStrictEqual(yield* Context.get(runtime, DeadLetters).replay(letter!.id, { sendUnjudged: true }), {
         delivered: true,
         deadLetter: null,
       })

@@ -29,7 +29,7 @@ const STEP = 50
 /** The most groups of dead letters that are read, which is more than a monitor's failures make. */
 const GROUPS = 1000
 
-const OTHERWISE = "or check the events yourself, and replay them by id or discard them"
+const BY_HAND = "check the events yourself, and discard them or send them with --send-unjudged (sendUnjudged)"
 
 /** Splits dead letters into runs of adjacent blocks, so that no other block is read and its functions called. */
 const runsOf = (letters: ReadonlyArray<Unjudged>): ReadonlyArray<ReadonlyArray<Unjudged>> => {
@@ -79,11 +79,10 @@ const judgeRun = Effect.fnUntraced(function* (letters: ReadonlyArray<Unjudged>, 
   const entry = catalog.sinksOf(network, monitor) === null ? undefined : catalog.monitors.get(monitor)
   const running = condition.source
   const { module } = catalog.networks.get(network)!.definition
-  if ((yield* Plugins).source(module)?.resumable !== true)
-    return `${module} cannot read them again; send them all with --send-unjudged (sendUnjudged), ${OTHERWISE}`
+  if ((yield* Plugins).source(module)?.resumable !== true) return `${module} cannot read them again; ${BY_HAND}`
   if (entry === undefined || Result.isFailure(entry.active))
-    return `it does not run on network "${network}"; enable or correct it, ${OTHERWISE}`
-  const stopped = `network "${network}" is not reading; replay them when it runs`
+    return `it does not run on network "${network}"; enable or correct it, or ${BY_HAND}`
+  const stopped = `network "${network}" is not reading; replay them when it runs, or ${BY_HAND}`
   if (running === null) return stopped
   const { compiled } = entry.active.success
   const { effectiveFrom } = entry
@@ -137,7 +136,7 @@ const judgeMonitor = Effect.fnUntraced(function* (
 ) {
   for (const run of runsOf(letters)) {
     const obstacle = yield* Effect.catchTag(judgeRun(run, outcomes), ["SourceUnavailable", "SourceRefused"], (error) =>
-      Effect.succeed(`${error.reason}; replay them later, ${OTHERWISE}`),
+      Effect.succeed(`${error.reason}; replay them later, or ${BY_HAND}`),
     )
     if (obstacle === null) continue
     const left = `the events of monitor "${monitor}" cannot be judged: ${obstacle}`

@@ -2,11 +2,11 @@ import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { Permanent } from "../../../../core/index.ts"
 import { runCommand } from "../../../server/cli/reconcile/service.ts"
-import { commandsIn, runAdvice, serveRuntime } from "../../../support/advice.ts"
+import { serveRuntime } from "../../../support/advice.ts"
 import { lettersIn, lettersOf, waitForLetters } from "../../../support/dead-letters.ts"
 import { isRetraction, listener, waitForWords } from "../../../support/host-sinks.ts"
 import { waitForEnd } from "../../../support/network.ts"
-import { makeLog, paymentSource } from "../../../support/payment-risks.ts"
+import { makeLog } from "../../../support/payment-risks.ts"
 import { resourcesOf, startRuntime } from "../../../support/runtime.ts"
 import { allTransfers, definitions, transfer } from "../../../support/scripted-network.ts"
 import { ScriptedFeed, scriptedSource } from "../../../support/scripted-source.ts"
@@ -107,77 +107,3 @@ describe("discarding a dead retraction", () => {
     }),
   )
 })
-
-describe("a replay of an event whose predicate failed to run", () => {
-  const UNCHECKED = /--group/
-
-  /** The predicate has failed on two events, neither of which it accepts once it is repaired. */
-  const start = Effect.fnUntraced(function* (name: string, ledger = listener("ledger")) {
-    const feed = new ScriptedFeed()
-    feed.append([{ name, value: 1n }], [{ name, value: 2n }])
-    const monitor = (predicate: string) => allTransfers(["ledger"], { selector: { name }, predicate })
-    const runtime = yield* startRuntime({
-      plugins: [paymentSource(feed)],
-      resources: { ...definitions([ledger.sink]), monitors: [monitor("1 / (args.value - args.value) == 1")] },
-    })
-    yield* waitForLetters(runtime, 2)
-    yield* resourcesOf(runtime).putMonitor(monitor("args.value > 2"))
-    return { runtime, ledger, letters: lettersIn(runtime), id: (yield* lettersOf(runtime))[0]!.id }
-  })
-
-  it.live("by id sends a payment with a warning, whose command judges the rest of the group", () =>
-    Effect.gen(function* () {
-      const { runtime, ledger, letters, id } = yield* start("Payment")
-      const log = makeLog()
-      const { delivered, warning = "" } = yield* log.recorded(letters.replay(id))
-      assert.isTrue(delivered)
-      assert.deepStrictEqual(log.take(UNCHECKED), [`Warn ${warning}`])
-      assert.match(commandsIn(warning)[0]!, /^blockwatcher dead-letters replay --group /)
-      assert.include((yield* runAdvice(runtime, warning)).output, "0 match and are being sent, 1 do not")
-      assert.deepStrictEqual(ledger.words(), ["+1"])
-    }),
-  )
-
-  it.live("by id says that no replay judges the payment any more, if the receiver has refused it", () =>
-    Effect.gen(function* () {
-      const { letters, id } = yield* start("Payment", listener("ledger", { before: refuse }))
-      const { delivered, warning = "" } = yield* letters.replay(id)
-      assert.isFalse(delivered)
-      assert.match(warning, /any later replay sends it unchecked too, so discard it/)
-    }),
-  )
-
-  it.live("by id is a warning of the command", () =>
-    Effect.gen(function* () {
-      const { runtime, id } = yield* start("Payment")
-      const url = yield* serveRuntime(runtime)
-      const { output } = yield* runCommand(`blockwatcher dead-letters replay ${id} --url ${url}`)
-      assert.match(output, /: delivered\nwarning: .*--group/)
-    }),
-  )
-
-  it.live("has no warning for an alarm, or with sendUnjudged", () =>
-    Effect.gen(function* () {
-      const log = makeLog()
-      const alarm = yield* start("Alarm")
-      assert.deepStrictEqual(yield* log.recorded(alarm.letters.replay(alarm.id)), { delivered: true, deadLetter: null })
-      const { letters } = yield* start("Payment")
-      yield* log.recorded(letters.replayAll({}, 10, null, { sendUnjudged: true }))
-      assert.isEmpty(log.take(UNCHECKED))
-    }),
-  )
-})
-
-it.live("a replay by id has no warning for a payment that only its receiver has refused", () =>
-  Effect.gen(function* () {
-    const feed = new ScriptedFeed()
-    feed.append([{ name: "Payment", value: 1n }])
-    const { sink } = listener("ledger", { before: refuse })
-    const monitors = [allTransfers(["ledger"], { selector: { name: "Payment" } })]
-    const resources = { ...definitions([sink]), monitors }
-    const runtime = yield* startRuntime({ plugins: [paymentSource(feed)], resources })
-    yield* waitForLetters(runtime, 1)
-    const [letter] = yield* lettersOf(runtime)
-    assert.notProperty(yield* lettersIn(runtime).replay(letter!.id), "warning")
-  }),
-)

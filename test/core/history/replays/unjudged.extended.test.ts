@@ -6,7 +6,7 @@ import { simulatedNode } from "../../../../server/devnet/simulated/node.ts"
 import { TRANSFER, transfer as log } from "../../../../server/devnet/simulated/transfer.ts"
 import { quick } from "../../../plugins/sources/evm-rpc/driver.ts"
 import { live } from "../../../plugins/sources/evm-rpc/live.ts"
-import { faultsIn, runAdvice } from "../../../support/advice.ts"
+import { faultsIn, runAdvice, runPrinted, serveRuntime } from "../../../support/advice.ts"
 import { lettersIn, lettersOf, waitForLetters } from "../../../support/dead-letters.ts"
 import { receiver, recorder } from "../../../support/host-sinks.ts"
 import { waitForCheckpoint, waitForEnd, waitForState } from "../../../support/network.ts"
@@ -128,7 +128,7 @@ describe("a bulk replay of events that could not be judged", () => {
       const { runtime, a, b, edit, toldTo, letters } = yield* setUp()
       const all = yield* lettersOf(runtime)
       const ofA = (block: number) => all.find(({ sink, cursor }) => sink === "a" && cursor.primary === block)!.id
-      yield* letters.replay(ofA(5))
+      yield* letters.replay(ofA(5), { sendUnjudged: true })
       yield* letters.discard(ofA(10))
       yield* edit({ predicate: REPAIRED })
       yield* letters.replayAll(ALL, 500)
@@ -149,6 +149,47 @@ describe("a bulk replay of events that could not be judged", () => {
       assert.isEmpty(a.told)
       const { code } = yield* runAdvice(runtime, "`blockwatcher dead-letters replay --sink a --send-unjudged`")
       assert.deepStrictEqual([code, a.told.length], [0, 20])
+    }),
+  )
+})
+
+describe("a replay by id of an event that could not be judged", () => {
+  const withIds = Effect.gen(function* () {
+    const started = yield* setUp()
+    const all = yield* lettersOf(started.runtime)
+    const ofA = (block: number) => all.find(({ sink, cursor }) => sink === "a" && cursor.primary === block)!.id
+    return { ...started, ofA }
+  })
+
+  it.live("runs the predicate, and sends only a match", () =>
+    Effect.gen(function* () {
+      const { runtime, a, edit, toldTo, letters, ofA } = yield* withIds
+      const stillBroken = yield* letters.replay(ofA(4))
+      assert.deepStrictEqual([stillBroken.delivered, stillBroken.deadLetter?.id], [false, ofA(4)])
+
+      yield* edit({ predicate: REPAIRED })
+      const rejected = yield* letters.replay(ofA(4))
+      assert.deepInclude(rejected, { delivered: false, deadLetter: null })
+      assert.include(rejected.warning, "does not match")
+      assert.deepStrictEqual(yield* letters.replay(ofA(5)), { delivered: true, deadLetter: null })
+      assert.deepStrictEqual(yield* toldTo(a, 1), ["+5"])
+      assert.lengthOf(yield* lettersOf(runtime), 36)
+    }),
+  )
+
+  it.live("is refused while it cannot be judged, unless the command has --send-unjudged", () =>
+    Effect.gen(function* () {
+      const { runtime, a, toldTo, ofA } = yield* withIds
+      yield* resourcesOf(runtime).pauseNetwork("test")
+      yield* waitForState(runtime, "PAUSED")
+      const url = yield* serveRuntime(runtime)
+      const refused = yield* runPrinted(url, `blockwatcher dead-letters replay ${ofA(4)}`)
+      assert.strictEqual(refused.code, 1)
+      assert.include(refused.output, "--send-unjudged")
+      assert.isEmpty(a.told)
+      const sent = yield* runPrinted(url, `blockwatcher dead-letters replay ${ofA(4)} --send-unjudged`)
+      assert.strictEqual(sent.code, 0, sent.output)
+      assert.deepStrictEqual(yield* toldTo(a, 1), ["+4"])
     }),
   )
 })

@@ -45,8 +45,11 @@ it.live("a server that does not own the network returns the warnings of a replay
       Effect.andThen(payAgain, letters.networks({})),
       ({ length }) => length > 0,
     )
+    assert.isTrue((yield* letters.replay((yield* untilLetter("match")).id, { sendUnjudged: true })).delivered)
+    yield* Effect.andThen(payAgain, untilLetter("match"))
+    yield* resources.putMonitor({ ...monitor, predicate: "args.value > 1" })
     const { warning } = yield* letters.replay((yield* untilLetter("match")).id)
-    assert.include(warning ?? "", "--group")
+    assert.include(warning ?? "", "does not match")
 
     yield* resources.putMonitor({ ...monitor, enabled: false })
     assert.include((yield* resources.rewindNetwork(network, endOf(0))).warning ?? "", "monitor deposits is disabled")

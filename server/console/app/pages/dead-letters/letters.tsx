@@ -86,7 +86,6 @@ const detailOf = (reason: string, cause: string): string =>
 
 export const Letters = ({ filter, group }: { readonly filter: Filter; readonly group: Group }) => {
   const { cause } = group
-  const replay = isUnjudged(group) ? "Send unjudged" : "Replay"
   const paging = usePaging(filter)
   const query = useApi(LETTERS, { ...filter, after: paging.cursor }, { everyMs: 10_000, keepPrevious: true })
   const [opened, setOpened] = useState<Letter | null>(null)
@@ -94,8 +93,16 @@ export const Letters = ({ filter, group }: { readonly filter: Filter; readonly g
     <div className="row">
       <WithScope scope="OPERATE">
         {letter.whyNot === null && (
-          <JobButton aria-label={`${replay}: ${nameOf(letter)}`} plan={() => replayOne(letter.id)}>
-            {replay}
+          <JobButton aria-label={`Replay: ${nameOf(letter)}`} plan={() => replayOne(letter.id)}>
+            Replay
+          </JobButton>
+        )}
+        {letter.whyNot === null && isUnjudged(group) && (
+          <JobButton
+            aria-label={`Send unjudged: ${nameOf(letter)}`}
+            plan={() => replayOne(letter.id, { sendUnjudged: true })}
+          >
+            Send unjudged
           </JobButton>
         )}
         <DiscardButton

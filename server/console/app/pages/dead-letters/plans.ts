@@ -91,9 +91,10 @@ const OFFER = graphql(`
 `)
 
 const REPLAY_ONE = graphql(`
-  mutation ReplayDeadLetter($id: ID!) {
-    replayDeadLetter(id: $id) {
+  mutation ReplayDeadLetter($id: ID!, $sendUnjudged: Boolean) {
+    replayDeadLetter(id: $id, sendUnjudged: $sendUnjudged) {
       delivered
+      warning
       deadLetter {
         reason
       }
@@ -215,11 +216,12 @@ export const resendRetractions = (groups: ReadonlyArray<Group>): Plan => ({
   ),
 })
 
-export const replayOne = (id: string): Plan => ({
+export const replayOne = (id: string, { sendUnjudged = false } = {}): Plan => ({
   ...REPLAYING,
   total: 1,
   steps: once(async () => {
-    const { delivered, deadLetter } = (await request(REPLAY_ONE, { id })).replayDeadLetter
+    const { delivered, deadLetter, warning } = (await request(REPLAY_ONE, { id, sendUnjudged })).replayDeadLetter
+    if (warning !== null) return { dropped: 1, reasons: [warning] }
     return delivered ? { succeeded: 1 } : { failed: 1, reasons: deadLetter === null ? [] : [deadLetter.reason] }
   }),
 })

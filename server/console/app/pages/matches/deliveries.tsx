@@ -21,6 +21,7 @@ const REPLAY = graphql(`
   mutation ReplayMatch($id: ID!) {
     replayDeadLetter(id: $id) {
       delivered
+      warning
       deadLetter {
         reason
       }
@@ -54,7 +55,8 @@ export const Deliveries = ({ match }: { readonly match: Match }) => {
     replay.mutate(
       { id },
       {
-        onSuccess: ({ replayDeadLetter: { delivered } }) => {
+        onSuccess: ({ replayDeadLetter: { delivered, warning } }) => {
+          if (warning !== null) toast("The event does not match its monitor, so nothing was sent.")
           if (!delivered) return
           toast("Delivered.")
           region.current?.focus()
