@@ -42,7 +42,7 @@ export const reconcile = Command.make(
     ),
     strict: Flag.Boolean("strict").pipe(
       Flag.withDescription(
-        "Checks each credit against its receipt or a fresh trace, and fails if something was not compared, such as a row's amount.",
+        "Checks each credit against its receipt or a fresh trace, and fails if the rows leave out a column, such as the amount.",
       ),
       Flag.withDefault(false),
     ),
@@ -92,7 +92,8 @@ export const reconcile = Command.make(
 ).pipe(
   withHelp({
     summary: "Compares a ledger with the chain, and suggests repairs.",
-    details: "It changes nothing. It exits with 0 only if it has read the whole range and found no difference.",
+    details:
+      "It changes nothing. It exits with 0 only if it has read the whole range, compared all that it was given, and found no difference.",
     examples: [
       "reconcile --network eth --action credit --last 2d",
       "reconcile --network eth --sink ledger --rows deposits.csv --strict --from 21000000",

@@ -27,6 +27,8 @@ export interface Entry extends Partial<Transfer>, Pick<MatchFacts, "block" | "ha
   readonly line?: number
   /** Whether it is a row without an amount, in a file that has amounts. */
   readonly lacksAmount?: boolean
+  /** The columns that its file has left out, if it is a row. */
+  readonly omitted?: ReadonlyArray<string>
   /** The match for which it was made, if that is known. */
   readonly facts?: Evidenced
   /** The name under which it was applied, if no action has that name now. */
@@ -52,11 +54,12 @@ export const readRows = Effect.fnUntraced(function* ({
 }: Setting): Effect.fn.Return<Snapshot | null, CommandFailed> {
   if (path === null) return null
   const asOf = (writtenAt(path) ?? (yield* Clock.currentTimeMillis)) - graceMs
-  const rows = yield* readLedgerRows(path, columns)
+  const { rows, omitted } = yield* readLedgerRows(path, columns)
   const hasAmounts = rows.some(({ amount }) => amount !== undefined)
   const entries = rows.map(({ amount, hash = null, ...row }) => ({
     ...row,
     hash,
+    omitted,
     ...(amount === undefined ? { lacksAmount: hasAmounts } : { amount: `${amount}` }),
   }))
   return { entries, asOf }

@@ -82,7 +82,7 @@ export interface Total extends Readonly<Record<"chain" | "inFlight", string>> {
 
 export interface Report extends Blocks {
   readonly network: string
-  /** Whether the whole range was read, and nothing differs or is undecided. Under `--strict`, all was compared too. */
+  /** Whether the whole range was read, all that was given was compared, and nothing differs or is undecided. */
   readonly clean: boolean
   /** How many payments the chain has in the range. */
   readonly payments: number
@@ -95,4 +95,6 @@ export interface Report extends Blocks {
   readonly remedies: ReadonlyArray<Remedy>
   readonly unread: ReadonlyArray<Unread>
   readonly notes: ReadonlyArray<string>
+  /** Set if the file of rows has left out a column that would have been compared. */
+  readonly omitsColumns?: boolean
 }

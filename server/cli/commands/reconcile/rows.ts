@@ -6,7 +6,7 @@ import { formatCount } from "../../../../core/base/format.ts"
 import { failed } from "../../client/command-failed.ts"
 import { readInput } from "../../files/read-input.ts"
 import { isAddress, meansCoin } from "./rows/assets.ts"
-import type { Cells, Heading, NamedColumns } from "./rows/columns.ts"
+import { type Cells, type Column, type Heading, type NamedColumns, omittedFrom } from "./rows/columns.ts"
 import { isJsonRows, jsonRows } from "./rows/json.ts"
 import { MAX_MEBIBYTES, MAX_ROWS } from "./rows/limits.ts"
 import { tableRows } from "./rows/table.ts"
@@ -30,6 +30,12 @@ export interface LedgerRow {
   readonly isAssetInferred?: boolean
   /** The amount in the asset's smallest unit. */
   readonly amount?: bigint
+}
+
+export interface LedgerFile {
+  readonly rows: ReadonlyArray<LedgerRow>
+  /** The columns that the file certainly does not have. */
+  readonly omitted: ReadonlyArray<Column>
 }
 
 /** The number of problems at which reading stops, because a wrong column has one in each row. */
@@ -100,10 +106,7 @@ const absentIn = (headings: ReadonlyArray<Heading>, named: NamedColumns): Readon
 const lineAt = (text: string, line: number): string => text.split(/\r{0,2}\n|\r/, line).at(-1)!
 
 /** The rows of a text, or its problems. One bad row refuses all, because a skipped row would look like a missing credit. */
-const parseRows = (
-  text: string,
-  named: NamedColumns,
-): Result.Result<ReadonlyArray<LedgerRow>, ReadonlyArray<string>> => {
+const parseRows = (text: string, named: NamedColumns): Result.Result<LedgerFile, ReadonlyArray<string>> => {
   if (text.trim() === "")
     return Result.fail(["is empty, as after an export that failed; if the ledger has no rows, write [] into it"])
   if (text.slice(0, 20).includes("\0"))
@@ -129,7 +132,8 @@ const parseRows = (
     if (problems.length === MAX_PROBLEMS) return Result.fail([...problems, "later rows were not read"])
   }
   problems.push(...absentIn([...headings], named))
-  return problems.length > 0 ? Result.fail(problems) : Result.succeed(withTokens(rows, tokens))
+  if (problems.length > 0) return Result.fail(problems)
+  return Result.succeed({ rows: withTokens(rows, tokens), omitted: omittedFrom([...headings]) })
 }
 
 const fileOf = (path: string): string => (path === "-" ? "/dev/stdin" : path)
@@ -143,6 +147,6 @@ export const refusalOf = (path: string, problems: ReadonlyArray<string>) =>
 /** Reads the rows in a file or pipe, or in standard input for `-`. Rows with the same id are all kept. */
 export const readLedgerRows = Effect.fnUntraced(function* (path: string, named: NamedColumns = {}) {
   const text = yield* readInput(fileOf(path), { maxBytes: MAX_MEBIBYTES * 2 ** 20, decode: decodeTable })
-  const rows = parseRows(text, named)
-  return Result.isSuccess(rows) ? rows.success : yield* refusalOf(path, rows.failure)
+  const file = parseRows(text, named)
+  return Result.isSuccess(file) ? file.success : yield* refusalOf(path, file.failure)
 })

@@ -112,11 +112,12 @@ export const summarise = (setting: Setting, first: Scan, comparison: Comparison)
   ]
   const unread = [...first.unread, ...blindSpots.map((reason) => ({ from, to, reason }))]
   const uncompared = [...uncomparedOf(setting, comparison)]
+  const isCompared = uncompared.every(({ isOmitted }) => isOmitted && !setting.strict)
   return {
     network: setting.network,
     from,
     to,
-    clean: differences.length === 0 && unread.length === 0 && !(setting.strict && uncompared.length > 0),
+    clean: differences.length === 0 && unread.length === 0 && isCompared,
     payments: judged.filter(countsAsPaid).length,
     inFlight: judged.filter(({ verdict }) => verdict.kind === "in_flight").length,
     totals: totalsOf(judged),
@@ -124,6 +125,7 @@ export const summarise = (setting: Setting, first: Scan, comparison: Comparison)
     unchecked: judged.filter(isUnchecked).map((one) => creditOf(setting, one)),
     remedies,
     unread,
-    notes: [...notesOf(setting, first, comparison), ...uncompared],
+    notes: [...notesOf(setting, first, comparison), ...uncompared.map(({ note }) => note)],
+    ...(uncompared.some(({ isOmitted }) => isOmitted) && { omitsColumns: true }),
   }
 }

@@ -65,7 +65,10 @@ export const reportText = (report: Report, hasRows: boolean): string => {
     inFlight,
   ])
   const gaps = unread.map((gap) => [`${gap.from} to ${gap.to}`, gap.reason])
-  const apart = [report.inFlight > 0 && "is in flight", unchecked.length > 0 && "could not be checked"].filter(Boolean)
+  const limits = [
+    report.omitsColumns ? " in the columns that the file has" : "",
+    report.inFlight > 0 ? ", apart from what is in flight" : "",
+  ]
   return [
     `${network}, blocks ${from} to ${to}: ${counted(report.payments, "payment")}, ${formatCount(report.inFlight)} in flight`,
     sums.length > 0 && table(["ASSET", "CHAIN", hasRows ? "LEDGER" : "GIVEN", "IN FLIGHT"], sums),
@@ -73,7 +76,7 @@ export const reportText = (report: Report, hasRows: boolean): string => {
     unchecked.length > 0 && uncheckedText(unchecked),
     gaps.length > 0 && table(["NOT READ", "REASON"], gaps),
     notes.map(oneLine).join("\n"),
-    report.clean && `${compared} equals the chain${apart.length > 0 ? `, apart from what ${apart.join(" or ")}` : ""}.`,
+    report.clean && `${compared} equals the chain${limits.join("")}.`,
     !hasRows && TABLE_NOT_READ,
   ]
     .filter(Boolean)

@@ -1,4 +1,4 @@
-/* Says what a comparison has left out. Each such sentence is a note of the report, and fails it under `--strict`. */
+/* Says what a comparison has left out. Each such sentence is a note of the report. */
 import { counted } from "../../../../core/base/format.ts"
 import type { Transfer } from "../../../../core/model/match-facts.ts"
 import type { Comparison } from "./compare.ts"
@@ -17,13 +17,26 @@ const MISTAKES = [
 export const lacks = ({ entry, payment }: Judged, column: keyof Transfer): boolean =>
   entry?.line !== undefined && (column === "asset" ? !hasAsset(entry, payment?.matches) : entry[column] === undefined)
 
-export function* uncomparedOf({ hasTokens }: Setting, { judged }: Comparison): Generator<string> {
+export interface Uncompared {
+  readonly note: string
+  /** Whether it is a column that the file has left out, which fails only `--strict`. Anything else was given, and fails. */
+  readonly isOmitted: boolean
+}
+
+export function* uncomparedOf({ hasTokens }: Setting, { judged }: Comparison): Generator<Uncompared> {
   const unchecked = judged.filter(isUnchecked).length
-  if (unchecked > 0)
-    yield `${counted(unchecked, "credit")} could not be checked on the chain, whose totals leave that out.`
+  if (unchecked > 0) {
+    const note = `${counted(unchecked, "credit")} could not be checked on the chain, whose totals leave that out.`
+    yield { note, isOmitted: false }
+  }
   for (const [column, mistake] of MISTAKES) {
-    const { length } = judged.filter((one) => lacks(one, column))
-    if (length > 0 && (column !== "asset" || hasTokens))
-      yield `${counted(length, "row has", "rows have")} no \`${column}\`, so ${mistake} is not found. If the file has it under another heading, add --columns ${column}=HEADING.`
+    const rows = judged.filter((one) => lacks(one, column))
+    if (rows.length === 0 || (column === "asset" && !hasTokens)) continue
+    const isOmitted = rows.every(({ entry }) => entry?.omitted?.includes(column))
+    const advice = isOmitted
+      ? "Export that column too."
+      : `If the file has it under another heading, add --columns ${column}=HEADING. Otherwise export it, or export only the columns that are compared.`
+    const note = `${counted(rows.length, "row has", "rows have")} no \`${column}\`, so ${mistake} is not found. ${advice}`
+    yield { note, isOmitted }
   }
 }

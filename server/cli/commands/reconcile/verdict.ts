@@ -15,7 +15,7 @@ export interface Difference {
   readonly isUndelivered?: boolean
 }
 
-/** The verdict on a credit that nothing proves or disproves. It is no difference, and fails only under `--strict`. */
+/** The verdict on a credit that nothing proves or disproves. It is no difference, but fails the command. */
 export interface Unchecked {
   readonly kind: "unchecked"
   readonly detail: string

@@ -374,7 +374,7 @@ describe("one node does not disprove a credit", () => {
       for (const urls of [[node.url], [node.url, other.url]]) {
         const { check, close } = yield* deploy({ on: EDITED_COINS, config: { urls } })
         const report = yield* check("action")
-        assert.deepStrictEqual([report.clean, brief(report), uncheckedIn(report)], [true, [], ["700"]])
+        assert.deepStrictEqual([report.clean, brief(report), uncheckedIn(report)], [false, [], ["700"]])
         yield* close
       }
       mend()

@@ -43,19 +43,29 @@ const csvOf = (rows: ReadonlyArray<object>) =>
 const renamed = (rows: ReadonlyArray<object>, names: Readonly<Record<string, string>>) =>
   rows.map((row) => Object.fromEntries(Object.entries(row).map(([key, value]) => [names[key] ?? key, value])))
 
-it.live("fails under --strict unless each row's address, asset and amount were compared", () =>
+it.live("fails if a row's address, asset or amount may be in the file, but was not compared", () =>
   Effect.gen(function* () {
     const { rows, edited, reconcile } = yield* makeLedger
     assert.isNull((yield* reconcile(rows, "--strict")).failure)
     for (const column of ["address", "asset", "amount"]) {
-      const partial = rows.map((row) => ({ ...row, [column]: undefined }))
-      assert.isNull((yield* reconcile(partial)).failure)
-      const { failure, output } = yield* reconcile(partial, "--strict")
-      assert.match(failure!, /not everything was compared/)
+      const { failure, output } = yield* reconcile(renamed(edited("20", { amount: "57" }), { [column]: "unknown" }))
+      assert.isNotNull(failure)
       assert.include(output, `3 rows have no \`${column}\``)
       assert.notInclude(output, "equals the chain")
     }
-    assert.isNotNull((yield* reconcile(edited("20", { address: null }), "--strict")).failure)
+    assert.match((yield* reconcile(edited("20", { address: null }))).failure!, /not everything was compared/)
+  }),
+)
+
+it.live("passes a file that leaves a column out and has no unknown one, except under --strict", () =>
+  Effect.gen(function* () {
+    const { rows, reconcile } = yield* makeLedger
+    const partial = csvOf(rows.map(({ id, block, address }) => ({ id, block, address })))
+    const { failure, output } = yield* reconcile(partial)
+    assert.isNull(failure)
+    assert.include(output, "3 rows have no `amount`")
+    assert.include(output, "The ledger equals the chain in the columns that the file has.")
+    assert.match((yield* reconcile(partial, "--strict")).failure!, /not everything was compared/)
   }),
 )
 
@@ -85,8 +95,7 @@ it.live("reads a column token of addresses as the asset, and the placeholders of
     }
     const symbols = rows.map((row) => ({ ...row, asset: row.asset && "USDC" }))
     for (const unread of [symbols, edited("300", { asset: "ETH" }), edited("300", { asset: "#N/A" })]) {
-      assert.isNull(yield* failureOf(withToken(unread)))
-      assert.include(yield* failureOf(withToken(unread), "--strict"), "not everything was compared")
+      assert.include(yield* failureOf(withToken(unread)), "not everything was compared")
     }
     assert.isNull(yield* failureOf(csvOf(rows.map((row) => ({ ...row, token: addressOf(BOB) }))), "--strict"))
   }),
@@ -101,8 +110,9 @@ it.live("compares a column token only with events that name their asset", () =>
     const { url, table } = yield* deploy({ on: [evmEvent({ id: "all", network: "net", event: [TRANSFER, event] })] })
     const [reconcile, rows] = [reconcilerOf(url, folder), yield* table]
     const bookedAs = (token: number) => rows.map((row) => ({ ...row, token: addressOf(token) }))
-    assert.isNull((yield* reconcile(bookedAs(TOKEN))).failure)
-    assert.include((yield* reconcile(bookedAs(TOKEN), "--strict")).output, "1 row has no `asset`")
+    const { failure, output } = yield* reconcile(bookedAs(TOKEN))
+    assert.include(failure, "not everything was compared")
+    assert.include(output, "1 row has no `asset`")
     assert.strictEqual((yield* reconcile(bookedAs(BOB))).failure, ONE_WRONG)
   }),
 )

@@ -12,7 +12,7 @@ const LARGE = 1234567890123456789012n
 const read = Effect.fnUntraced(function* (content: string | Buffer) {
   const path = join(yield* temporaryFolder, "rows")
   writeFileSync(path, content)
-  return yield* readLedgerRows(path)
+  return (yield* readLedgerRows(path)).rows
 })
 
 const table = (separator: string, end = "\n") =>

@@ -110,3 +110,13 @@ export const cellsOf = ({ columns, otherIds, token }: Heading, textAt: (index: n
   ...(otherIds.length > 0 && { otherIds: otherIds.map(textAt) }),
   ...(token !== undefined && { token: textAt(token) }),
 })
+
+/**
+ * The columns that a file has left out. It has left out none if it has a heading that is not understood, because that
+ * may be any of them under another name.
+ */
+export const omittedFrom = (headings: ReadonlyArray<Heading>): ReadonlyArray<Column> => {
+  if (headings.some(({ names, columns, otherIds }) => names.length > columns.length + otherIds.length)) return []
+  const found = new Set(headings.flatMap(({ columns }) => columns.map(([column]) => column)))
+  return COLUMNS.filter((column) => !found.has(column))
+}
