@@ -20,7 +20,7 @@ export interface DeployOptions {
   readonly service?: string | undefined
   /**
    * The names of actions that were dropped. Once no process runs such an action, it gets no more events, and its unfinished
-   * deliveries are cancelled, except those that have called a provider. Nothing reverts what it has applied. The action of
+   * deliveries are cancelled, or parked if they have called a provider. Nothing reverts what it has applied. The action of
    * another service ends only if that service had stopped before this process started.
    */
   readonly retired?: ReadonlyArray<string> | undefined

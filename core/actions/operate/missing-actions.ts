@@ -11,6 +11,7 @@ import { readKnownUntil } from "../store/known-actions.ts"
 import type { Store } from "../store/store.ts"
 import { countExpired } from "../store/unfinished.ts"
 import { COUNTED, countWithCode } from "../store/views.ts"
+import { hasNames } from "../subscribers/announce.ts"
 import type { ProcessParts } from "../subscribers/parts.ts"
 
 const NOT_REVERTED = "applied matches that nothing would revert after a reorg"
@@ -77,8 +78,11 @@ export const findMissingActions = Effect.fnUntraced(function* (
   const subscriptions = yield* parts.subscriptionsIn(stores[0]!)
   const now = yield* Clock.currentTimeMillis
   const found: Array<StuckAction> = []
+  // Only a running process that has or retires actions ends the work of a retired one.
+  const isRetiredWorkEnded = subscriptions.announcements.some((one) => one.state === "running" && hasNames(one))
   for (const name of undeclared) {
-    if (subscriptions.retired.has(name) || processRunning(subscriptions, name) !== undefined) continue
+    const isRetired = subscriptions.retired.has(name)
+    if ((isRetired && isRetiredWorkEnded) || processRunning(subscriptions, name) !== undefined) continue
     const knownUntil = yield* Effect.forEach(stores, (store) =>
       store.read("read known actions", (session) => readKnownUntil(session, name)),
     )
@@ -87,7 +91,7 @@ export const findMissingActions = Effect.fnUntraced(function* (
     const failed = yield* countInStores(stores, name, "failed", "unknown_action")
     // Only a process that runs actions fails them, and none may be left.
     const waiting = isOverdue ? [yield* countInStores(stores, name, "waiting", null)] : []
-    const halted = [parked, failed].filter(({ count }) => count > 0)
+    const halted = isRetired ? [] : [parked, failed].filter(({ count }) => count > 0)
     const expired = yield* countExpiredInStores(stores, name, now)
     const deliveries = [
       ...halted,
@@ -96,7 +100,7 @@ export const findMissingActions = Effect.fnUntraced(function* (
     ]
     const work = [
       ...deliveries.map(({ text }) => text),
-      ...(isOverdue && appliers.includes(name) ? [NOT_REVERTED] : []),
+      ...(isOverdue && !isRetired && appliers.includes(name) ? [NOT_REVERTED] : []),
     ]
     if (work.length === 0) continue
     found.push({
@@ -105,8 +109,7 @@ export const findMissingActions = Effect.fnUntraced(function* (
       text: `no process runs it, and it has ${work.join(" and ")}`,
       remedy: CAUSES.action_missing.remedy({ resource: name, halted }),
       since: deliveries.length === 0 ? null : Math.min(...deliveries.map(({ since }) => since)),
-      parked: parked.count,
-      failed: failed.count,
+      ...(!isRetired && { parked: parked.count, failed: failed.count }),
     })
   }
   return found

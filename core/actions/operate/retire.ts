@@ -4,6 +4,7 @@ import { describeHolder, makeHolder } from "../../storage/holder.ts"
 import { ActionNotFound, RetireRefused } from "../error.ts"
 import { type Declaration, lastSeen } from "../model/announcement.ts"
 import { actionsNamed, processRunning, type Subscriptions } from "../model/subscriptions.ts"
+import { releaseAbandoned } from "../runner/recovery.ts"
 import { markStopped, writeAnnouncement } from "../store/announcements.ts"
 import { readAppliers } from "../store/applied.ts"
 import type { StoreFailed } from "../store/error.ts"
@@ -100,6 +101,8 @@ export const makeRetire = (parts: ProcessParts & ChangeListener): Retire =>
       if (warning !== null && !force) return yield* refuse(`${warning}. To retire it all the same, add --force`)
       for (const [i, store] of stores.entries()) yield* announceRetired(names, store, subscriptions[i]!)
       if (warning !== null) yield* logRetirement(action, warning)
+      // The leases of a worker that was just killed have not expired yet.
+      yield* Effect.forEach(stores, releaseAbandoned)
       total = yield* endAll({ dryRun })
     }
     return {

@@ -9,7 +9,8 @@ export interface Unfinished extends DeliveryName {
   readonly kind: "match" | "retracted" | null
 }
 
-export const UNFINISHED_STATES = ["waiting", "failed", "parked"] as const
+/** The waiting ones come last, because those that get parked would otherwise be counted again. */
+export const UNFINISHED_STATES = ["failed", "parked", "waiting"] as const
 
 export type UnfinishedState = (typeof UNFINISHED_STATES)[number]
 
@@ -57,6 +58,24 @@ export const cancelAsRetired = async (
     [now, pks, state],
   )
   return new Map(rows.map(({ pk, code }) => [Number(pk), code]))
+}
+
+const HAS_CALLED =
+  "its action is retired, but it has called a provider; check with the provider, finish its work yourself, and cancel it; " +
+  "or deploy the action again, and retry it"
+
+/** Parks deliveries of a retired action that have called a provider and still wait, and returns their `pk`. */
+export const parkAsRetired = async (
+  session: Session,
+  pks: ReadonlyArray<number>,
+  now: number,
+): Promise<ReadonlySet<number>> => {
+  const rows = await session.all<{ readonly pk: number | string }>(
+    `update blockwatcher_action_deliveries set state = 'parked', code = 'unknown_action', reason = ?, settled_at = ?
+      where pk ${IN_LIST[session.database]} and state || '' = 'waiting' returning pk`,
+    [HAS_CALLED, now, pks],
+  )
+  return new Set(rows.map(({ pk }) => Number(pk)))
 }
 
 const UNCONFIRMED = `state = 'unconfirmed' and network in (select network from pipelines) and sink in (?, ?)`

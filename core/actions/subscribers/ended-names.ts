@@ -16,6 +16,7 @@ import {
   countExpired,
   countUnconfirmed,
   dropUnconfirmed,
+  parkAsRetired,
   readUnfinished,
   UNFINISHED_STATES,
 } from "../store/unfinished.ts"
@@ -29,7 +30,7 @@ export interface EndedWork {
   readonly cancelled: number
   /** How many of the cancelled deliveries are retractions. */
   readonly retractions: number
-  /** The deliveries that stay, because a provider has or may have carried out one of their calls. */
+  /** The deliveries that stay, because a provider has or may have carried out one of their calls. Waiting ones are parked. */
   readonly spared: number
   /** The matches that waited for the action's confirmations. */
   readonly unconfirmed: number
@@ -92,7 +93,15 @@ export const endWork = Effect.fnUntraced(function* (
       const keys = page.map((delivery) => deliveryKey(store.name, delivery))
       const calls = yield* written.read("read calls", (session) => readCalls(session, keys))
       let ended = page.filter((_, i) => !calls.get(keys[i]!)?.some((call) => ["intent", "done"].includes(call.state)))
-      work.spared += page.length - ended.length
+      const spared = page.filter((delivery) => !ended.includes(delivery))
+      work.spared += spared.length
+      if (!dryRun && state === "waiting" && spared.length > 0) {
+        const pks = spared.map(({ pk }) => pk)
+        const now = yield* Clock.currentTimeMillis
+        const parked = yield* store.write("park deliveries", (session) => parkAsRetired(session, pks, now))
+        for (const claimed of spared.filter(({ pk }) => parked.has(pk)))
+          yield* changed({ store, claimed }, "parked", "unknown_action")
+      }
       if (!dryRun && state !== "running" && ended.length > 0) {
         const pks = ended.map(({ pk }) => pk)
         const now = yield* Clock.currentTimeMillis

@@ -120,6 +120,32 @@ export const releases = (test: Test): void => {
       assert.deepStrictEqual([keys.length, keys[2]], [3, keys[0]])
     }))
 
+  test("retiring parks a waiting delivery that has called a provider", (databases) =>
+    Effect.gen(function* () {
+      const payOut = Provider.operation({
+        name: "bank.payOut",
+        repeat: "keyed",
+        input: Schema.Null,
+        output: Schema.Null,
+        refusal: Schema.Never,
+        call: () => Promise.reject<null>(new Error("the answer is lost")),
+      })
+      const pay = Action.make({
+        name: "pay",
+        on: Noted,
+        retry: { maxAttempts: 2, initialBackoffMs: 3_600_000, maxBackoffMs: 3_600_000 },
+        calls: { payOut },
+        run: ({ calls }) => calls.payOut(null),
+      })
+      const { actions, until } = yield* start(databases, [])
+      yield* Effect.gen(function* () {
+        yield* (yield* start(databases, [pay])).actions.emit(Noted, { text: "a" })
+        yield* waitFor("it has tried", until("waiting", "pay"), ({ attempts }) => attempts === 1)
+      }).pipe(Effect.scoped)
+      assert.deepInclude(yield* actions.retire("pay"), { cancelled: 0, spared: 1 })
+      assert.strictEqual(yield* actions.count({ state: "parked" }), 1)
+    }))
+
   test("a run's event that reaches nobody leaves its key free", (databases) =>
     Effect.gen(function* () {
       const request = [Noted, { text: "a" }, { key: "a" }] as const

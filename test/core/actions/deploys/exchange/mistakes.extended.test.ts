@@ -343,7 +343,40 @@ test("a process without actions counts the calls in which a worker was killed, o
   assert.include(yield* web.actions.retire("pay", { dryRun: true }), { cancelled: 0, spared: 2 })
   assert.strictEqual(yield* web.actions.count({ state: "running" }), 2)
   assert.include(yield* web.actions.retire("pay"), { cancelled: 0, spared: 2 })
-  assert.strictEqual(yield* web.actions.count({ state: "waiting" }), 2)
+  assert.strictEqual(yield* web.actions.count({ state: "parked" }), 2)
+  assert.deepStrictEqual(
+    (yield* web.faults).map(({ cause }) => cause),
+    ["action_parked"],
+  )
+})
+
+test("retiring parks the payouts of a worker that was just killed, and they are paid once if the action returns", function* (team) {
+  const web = yield* team.start({ service: "web" })
+  const worker = yield* team.launch({ service: "worker", payers: PAY })
+  yield* web.withdraw(1, 2)
+  for (const order of ["payout 1", "payout 2"]) yield* worker.untilPrinted(`the bank has got ${order}`)
+  yield* worker.kill
+  assert.include(yield* web.actions.retire("pay"), { cancelled: 0, spared: 2 })
+  const { deliveries } = yield* web.actions.list({ state: "parked" })
+  assert.lengthOf(deliveries, 2)
+  assert.include(deliveries[0]!.reason, "check with the provider")
+
+  const back = yield* team.start({ service: "worker", payers: PAY })
+  yield* back.actions.retryAll({ states: ["parked"] })
+  yield* back.untilIdle
+  assert.sameMembers(team.orders, ["payout 1", "payout 2"])
+})
+
+test("a payout that waits again after its action was retired has a fault, although no process has actions", function* (team) {
+  const web = yield* team.start({ service: "web" })
+  const worker = yield* team.launch({ service: "worker", payers: PAY })
+  yield* web.withdraw(1)
+  yield* worker.untilPrinted("the bank has got payout 1")
+  yield* worker.kill
+  yield* web.actions.retire("pay")
+  yield* web.actions.retryAll({ states: ["parked"] })
+  yield* web.passHour
+  assert.include((yield* web.faults)[0], { cause: "action_missing", resource: "pay" })
 })
 
 test("a service that starts with the action of another running service warns once, and a replica does not", function* (team) {
