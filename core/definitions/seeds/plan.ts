@@ -45,6 +45,7 @@ import { DEFINED_KINDS, type DefinedKind, type Definition, storedOf } from "../c
 import { consequencesOf } from "../watches/consequences.ts"
 import { unwatchedNotice } from "../watches/unwatched.ts"
 import { checkSeeds, idOf, refuseSeeds } from "./check.ts"
+import { requireSubscribedSinks } from "./subscribed-monitors.ts"
 import { changedValues, type Difference, differencesOf, itemsText } from "./differences.ts"
 import { fileOf, IN_PROGRAM, recordsOf, REPLACED } from "./origins.ts"
 import { type Deleted, ignoredWhilePruning, mayHoldSeeds, prunedBy, type PruneOptions, usesOfDeleted } from "./prune.ts"
@@ -288,6 +289,7 @@ export const planSeeds = Effect.fnUntraced(function* (
   ]
   if (problems.length > 0) return yield* refuseSeeds(problems)
   yield* checkConflicts(current, set)
+  yield* requireSubscribedSinks(catalog, seeds, set, deleted.route)
 
   const steps = yield* stepsOf(current, set, deleted)
   const changes = steps.map(([change]) => change)
