@@ -68,9 +68,11 @@ const credit = (name: string, { isBroken = (): boolean => false, delayMs = 20 } 
   })
 
 describe("a mistake in a program is reported:", () => {
-  it.live("an action that was renamed, until it lists its old name", () =>
+  it.live("an action that has gone back to an earlier name, until it lists the other one", () =>
     Effect.gen(function* () {
       const [path, feed] = [file("renamed.db"), new ScriptedFeed()]
+      // The start of a name that has never run would be refused.
+      yield* Effect.scoped(start(path, feed, credit("new")))
       yield* Effect.gen(function* () {
         const first = yield* start(path, feed, credit("old"))
         feed.append([], [transfer(1)])

@@ -14,10 +14,7 @@ it.live("actions retire previews, needs --yes without a terminal and --force for
     const [storage, feed] = [layerSqlite({ path: `${yield* temporaryFolder}/rows.db` }), new ScriptedFeed()]
     const old = yield* startRelease(storage, feed, { ledgers: { credit: ["usdc"] }, payers: ["mail", "pay"] })
     yield* Effect.all([old.mine(), old.mine("usdc"), old.expectBooked({ credit: 1 }), old.stop])
-    const { context, actions, withdraw } = yield* startRelease(storage, feed, {
-      ledgers: { book: ["usdc"] },
-      payers: ["pay"],
-    })
+    const { context, actions, withdraw } = yield* startRelease(storage, feed, { payers: ["pay"] })
     yield* withdraw(2)
     const url = yield* serveRuntime(context)
     const retire = (words: string) => runCommand(`blockwatcher actions retire ${words} --url ${url}`)

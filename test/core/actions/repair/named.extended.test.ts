@@ -19,6 +19,7 @@ import {
   PAYER,
   type Row,
   runCommand,
+  recordUndeclaredRename,
 } from "../../../server/cli/reconcile/service.ts"
 import { extended, startBitcoinNode } from "../../../support/bitcoin-node.ts"
 import { fromBundle } from "../../../support/bundle/bundled.ts"
@@ -163,6 +164,7 @@ it.live("the command previews, asks on a terminal and is audited, also for the o
     const on = monitorsOf(true)
     pay([20])
     yield* (yield* deploy({ on, name: "former" })).close
+    recordUndeclaredRename(folder, "credit", on[0]!.id)
     chain.reorg(1, { length: 3 })
     const service = yield* deploy({ on })
     const { url } = service

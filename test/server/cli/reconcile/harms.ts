@@ -5,7 +5,7 @@ import type { NodeFault } from "../../../../server/devnet/simulated/fault.ts"
 import { onLogs } from "../../../../server/devnet/simulated/faults/answers.ts"
 import { addressOf } from "../../../../server/devnet/simulated/transfer.ts"
 import { waitFor } from "../../../support/wait.ts"
-import { BOB, brief, makeEvmService, monitorsOf, runCommand } from "./service.ts"
+import { BOB, brief, makeEvmService, monitorsOf, runCommand, recordUndeclaredRename } from "./service.ts"
 
 const BOTH = ["action", "sink"] as const
 
@@ -41,7 +41,7 @@ export const testHarms = (payments: boolean): void => {
     { what: "the action's former name applied", change: { on, name: "renamed" } },
   ])("finds an orphan that $what", ({ change }) =>
     Effect.gen(function* () {
-      const { deploy, copy, chain, pay } = yield* makeEvmService
+      const { deploy, copy, chain, pay, folder } = yield* makeEvmService
       yield* (yield* deploy({ on })).close
       copy("runtime", "backup")
       pay([20])
@@ -49,6 +49,7 @@ export const testHarms = (payments: boolean): void => {
       // A start would keep the old network while it has matches that are not final.
       if (change.on !== on) yield* Effect.andThen(resources.deleteMonitor(on[0]!.id), resources.deleteNetwork("net"))
       yield* close
+      if ("name" in change) recordUndeclaredRename(folder, "renamed", on[0]!.id)
       chain.reorg(1, { length: 3 })
       const { check, assertMends } = yield* deploy(change)
       assert.deepStrictEqual(brief(yield* check("sink")), "name" in change ? [] : ["orphaned orphaned_row 20"])

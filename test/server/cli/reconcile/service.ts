@@ -1,5 +1,6 @@
 /* A deposit service with two ledgers that book whatever they get: an action's table, and a sink's rows. */
 import { copyFileSync, utimesSync, writeFileSync } from "node:fs"
+import { DatabaseSync } from "node:sqlite"
 import * as NodeServices from "@effect/platform-node/NodeServices"
 import { assert } from "@effect/vitest"
 import { defineEntity, type MikroORM, p } from "@mikro-orm/core"
@@ -321,3 +322,11 @@ export const makeEvmService = Effect.gen(function* () {
   pay([1])
   return { ...service, chain, node, pay }
 })
+
+/** Leaves the record of a renamed ledger that release 0.12.0 has started without `formerly`, which is refused today. */
+export const recordUndeclaredRename = (folder: string, action: string, monitor: string): void => {
+  using database = new DatabaseSync(`${folder}/runtime.db`)
+  database
+    .prepare("insert into blockwatcher_known_actions (action, type, known_until) values (?, ?, 0)")
+    .run(action, `match:${monitor}`)
+}

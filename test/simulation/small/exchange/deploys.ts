@@ -108,8 +108,7 @@ export const makeDeploys = (scene: Scene, { server, chain, check }: Stage, team:
     needDeclaration()
     work.way = random.pick(WAYS)
     const ofEvents = random.pick(["debit", "mail", `pay.${work.way}`, `pay.${work.way}`])
-    // Without `formerly`, a payment that a reorg mines again is credited twice until the old name reverts it, as the manual warns.
-    const renamed = random.chance(0.4) && (team.declares || scene.chain.isFinal) ? "credit" : ofEvents
+    const renamed = random.chance(0.4) ? "credit" : ofEvents
     const fate = random.pick(["stays", "is rolled back", "is withdrawn as a canary"] as const)
     scene.log(`the new name of ${renamed} ${fate}`)
     scene.reach(`a new name that ${fate}`)

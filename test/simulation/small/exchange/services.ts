@@ -32,8 +32,11 @@ export const makeServiceDeploys = ({ server, check }: Stage, team: Team, rollout
     const names = ["acknowledge", "notify", ...moved]
     const isStoppedFirst = random.chance(0.3)
     if (isStoppedFirst) await end(whole)
-    const web = await start({ service: "web", acknowledges: true, notifies: true, part: { only: names } })
-    work.mustAcknowledge = work.mustNotify = true
+    // Without services, a program that has the new ledger `notify` and lacks `credit` is refused.
+    const notifies = team.declares
+    const web = await start({ service: "web", acknowledges: true, notifies, part: { only: names } })
+    work.mustAcknowledge = true
+    work.mustNotify = notifies
     if (isStoppedFirst) giveWork(web)
     const worker = await start({ service: "worker", part: { except: names } })
     if (!isStoppedFirst) await end(whole)

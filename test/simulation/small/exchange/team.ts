@@ -40,7 +40,11 @@ export class Team {
   /** The lineup's declarations, as far as the team writes them into its program. */
   get declarations() {
     const { formerly, service, retired, hasSleepingWorkers } = this.lineup
-    if (!this.declares) return { formerly: this.declaresLate ? this.formerNames : {} }
+    if (!this.declares) {
+      // Without this, the start of the renamed ledger is refused.
+      const ofLedger = Object.fromEntries(Object.entries(formerly).filter(([, former]) => former === "credit"))
+      return { formerly: this.declaresLate ? { ...ofLedger, ...this.formerNames } : ofLedger }
+    }
     return {
       formerly,
       service,
