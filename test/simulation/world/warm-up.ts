@@ -4,7 +4,6 @@
  */
 import { Effect } from "effect"
 import "../../../core/actions/store/create-tables.ts"
-import "../../../core/actions/store/rounding.ts"
 import "../../../core/definitions/seeds/json.ts"
 import "../../../core/plugin/egress/paths.ts"
 import "../../../core/services/runtime-layer.ts"
