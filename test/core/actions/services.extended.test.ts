@@ -79,7 +79,7 @@ const call = Effect.fnUntraced(function* (
       ? Action.async({ ...options, client: fromMikroOrm(orm, { isolation: "read committed", poolSize: 4 }) })
       : Action.async(options)
   })
-  const { actions } = yield* start<Action>(databases, all)
+  const { actions } = yield* start(databases, all)
   yield* actions.emit(Noted, { text: "" })
   const { deliveries } = yield* waitFor("all have ended", actions.list({}), (page) =>
     page.deliveries.every(({ state }) => state === "succeeded" || state === "failed"),

@@ -81,7 +81,7 @@ it.live("a program's statement on a connection that has gone silent fails, so th
     const count = wait(() => orm.em.fork().count(Credit).catch(String))
     yield* count
     network.silenceOpenConnections()
-    assert.include(yield* count, "no answer")
+    assert.include(String(yield* count), "no answer")
     yield* waitFor("a new connection is used", count, (result) => result === 0)
   }),
 )
