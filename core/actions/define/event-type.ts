@@ -40,9 +40,9 @@ export interface EventKey {
    */
   readonly key?: string
   /**
-   * Whether a repeat of `key` with another payload fails with `EmitRefused`, as long as the first event is stored.
-   * Otherwise it is dropped with a warning. Default: true, except in the run of an action. A run's events are stored when
-   * it commits, so there the refusal fails the delivery.
+   * Whether a repeat of `key` with another payload fails with `EmitRefused`. Otherwise it is dropped with a warning.
+   * Default: true, except in the run of an action. A run's events are stored when it commits, so there the refusal fails
+   * the delivery.
    */
   readonly samePayload?: boolean
 }

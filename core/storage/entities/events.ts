@@ -76,7 +76,12 @@ export const RetractedPaymentEntity = defineEntity({
 export const HandledDeliveryEntity = defineEntity({
   name: "HandledDelivery",
   tableName: "blockwatcher_handled_deliveries",
-  properties: { delivery: p.text().primary(), handledAt: p.bigint("number").fieldName("handled_at") },
+  properties: {
+    delivery: p.text().primary(),
+    handledAt: p.bigint("number").fieldName("handled_at"),
+    /** Set in the row of an event's key (`actions/store/event-keys.ts`). */
+    payloadHash: p.text().fieldName("payload_hash").nullable(),
+  },
 })
 
 /**

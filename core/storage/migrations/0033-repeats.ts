@@ -8,6 +8,7 @@ export const repeatColumns: Statements = ({ text }) => [
   `alter table blockwatcher_events add column doubt ${text}`,
   "alter table blockwatcher_action_deliveries add column has_row_key integer",
   "alter table blockwatcher_action_deliveries add column doubted_in bigint",
+  `alter table blockwatcher_handled_deliveries add column payload_hash ${text}`,
 ]
 
 /** Lets the deliveries of 0.12.0 keep their idempotency keys, because it may have paid them, also after a backup. */
