@@ -12,6 +12,8 @@ export interface CheckContext {
   readonly plugins: Plugins["Service"]
   /** Whether the set comes from seed files or a program's `resources`, and not from a request or a watch. */
   readonly isSeed: boolean
+  /** Whether a watch has generated the definitions. */
+  readonly isDerived?: boolean
   /** Stored monitors that are deleted with the set, and so need not fit it. */
   readonly deletedMonitors: ReadonlySet<string>
 }

@@ -136,7 +136,7 @@ class Refusals {
 export const checkDefinitions = Effect.fnUntraced(function* (
   current: CurrentDefinitions,
   given: DefinitionSet,
-  { isSeed }: Pick<CheckContext, "isSeed"> = { isSeed: false },
+  { isSeed, isDerived = false }: Pick<CheckContext, "isSeed" | "isDerived"> = { isSeed: false },
 ): Effect.fn.Return<
   Result.Result<CheckedSet, ReadonlyArray<DefinitionProblems>>,
   StorageError,
@@ -146,7 +146,7 @@ export const checkDefinitions = Effect.fnUntraced(function* (
   const set = { networks: [], monitors: [], sinks: [], lists: [], ...given }
   const { deletedMonitors = new Set<string>(), deletedWatches = new Set<string>() } = given
   const plugins = yield* Plugins
-  const context: CheckContext = { catalog, sinks: sinkRegistry, plugins, isSeed, deletedMonitors }
+  const context: CheckContext = { catalog, sinks: sinkRegistry, plugins, isSeed, isDerived, deletedMonitors }
   const refusals = new Refusals()
 
   // 1. Networks and sinks.

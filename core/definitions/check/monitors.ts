@@ -32,6 +32,7 @@ import { type CheckContext, type Checked, fieldOf, type FutureNetworks } from ".
 import { missingPlugin } from "./networks-and-sinks.ts"
 import { moduleProblems, peerProblems, readersOf } from "./peers.ts"
 import { type FutureSinks, namedSinkProblems } from "./rules.ts"
+import { messageFieldProblems } from "./wording.ts"
 
 /** A monitor of the set, beside the stored one with its id. */
 interface Edit {
@@ -69,6 +70,10 @@ export const checkMonitor = (
   const matchRevision = kept ?? Result.getOrUndefined(active)?.compiled.matchRevision ?? matchRevisionOf(definition)
   const edit: Edit = { definition, active, matchRevision, before }
   problems.push(...compileProblems(edit))
+  // A hole in a message must neither keep a program from starting with its stored monitors, nor cost a watch an alarm.
+  const isWordedAsBefore = matchesAsBefore(edit) && before?.stored.definition.message === definition.message
+  if (messageProblems.length === 0 && !isWordedAsBefore && context.isDerived !== true)
+    problems.push(...messageFieldProblems(plugin, definition))
   problems.push(...peerProblems({ active }, definition.network, networks))
   return problems.length > 0 ? Result.fail(problems) : Result.succeed(entryAfter(edit))
 }

@@ -1,11 +1,14 @@
-import { Effect, Option, Schema } from "effect"
+import { Effect, Option, Result, Schema } from "effect"
 import { shortened } from "../../base/text.ts"
 import { sentenceProblems } from "../../flow/message/sentence.ts"
+import { absenceFields } from "../../model/event-schema.ts"
 import { addressFault } from "../../model/fields.ts"
 import type { Problem } from "../../model/problem.ts"
 import { MonitorDefinition, type NetworkDefinition } from "../../model/resource.ts"
 import type { SourcePlugin } from "../../plugin/contract/source.ts"
 import type { Catalog } from "../catalog/catalog.ts"
+import { readSelector } from "../compile/monitor.ts"
+import { fieldProblems } from "./message-fields.ts"
 
 /** Checks the addresses in a network's `names`. */
 export const nameProblems = (plugin: SourcePlugin, names: NetworkDefinition["names"] = {}): ReadonlyArray<Problem> => {
@@ -23,6 +26,19 @@ export const nameProblems = (plugin: SourcePlugin, names: NetworkDefinition["nam
     known.set(address, first)
     return first === name ? [] : [{ path, message: `is already named ${JSON.stringify(first)}; keep one of the names` }]
   })
+}
+
+/** Checks the fields that a monitor's `message` reads against those of its events, as a predicate's are checked. */
+export const messageFieldProblems = (
+  plugin: Parameters<typeof readSelector>[0],
+  { selector, gate, message }: MonitorDefinition,
+): ReadonlyArray<Problem> => {
+  if (message === undefined || !/\{[{%]/.test(message)) return []
+  const read = readSelector(plugin, selector)
+  if (Result.isFailure(read)) return []
+  const { fields, hints } = read.success.shape
+  const events = gate?.type === "absence" ? [fields, absenceFields(fields)] : [fields]
+  return fieldProblems(message, events, hints).map((text) => ({ path: "message", message: text }))
 }
 
 const decodeMessage = Schema.decodeUnknownOption(Schema.Struct({ message: MonitorDefinition.fields.message }))

@@ -43,7 +43,7 @@ export const makeDraft = Effect.fnUntraced(function* (network: string) {
 
   /** Adds or replaces a monitor. Returns why its definition is invalid, or null. */
   const put = Effect.fnUntraced(function* (input: object) {
-    const checked = yield* checkDefinitions(engine, { monitors: [input] })
+    const checked = yield* checkDefinitions(engine, { monitors: [input] }, { isSeed: false, isDerived: true })
     if (Result.isFailure(checked)) return problemsText(checked.failure[0]!.problems)
     const entry = checked.success.monitors[0]!
     const { definition, revision } = entry.stored

@@ -112,7 +112,7 @@ describe("a log sink with the format message", () => {
   )
 
   it.live.each([
-    ["fails", "{{ event.args.value.a.b }}", "is undefined"],
+    ["fails", "{{ alert.key.a }}", "is undefined"],
     ["crashes", "{{ event.name[:0][::-1] }}", "for 5 min"],
     [
       "is slow",
