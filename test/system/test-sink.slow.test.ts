@@ -69,13 +69,17 @@ describe("checkSink, testSink and test-sink", () => {
       yield* ask(url, 'mutation { pauseSink(id: "chat") { id } }')
       assert.match((yield* mutate('testSink(id: "chat")')).reason, /paused; call resumeSink/)
       assert.strictEqual((yield* mutate('checkSink(id: "deposits")')).result, "UNKNOWN")
-      assert.match((yield* mutate('testSink(id: "deposits")')).reason, /nothing was sent/)
+      assert.isEmpty(receiver.requests)
+      assert.match((yield* mutate('testSink(id: "deposits")')).reason, /^HTTP 2\d\d from/)
       for (const call of ['testSink(id: "nobody")', 'checkSink(id: "nobody")', 'testSink(id: "chat", monitor: "no")']) {
         const { errors } = yield* Effect.promise(() => graphql(url, `mutation { ${call} { result } }`))
         assert.strictEqual(errors[0]?.extensions?.code, "NOT_FOUND", call)
       }
       assert.deepStrictEqual([slack.messages.length, slack.violations, slack.excess], [1, [], 0])
-      assert.isEmpty(receiver.requests)
+      assert.deepStrictEqual(
+        receiver.requests.map(({ body }) => body),
+        ['{"type":"digest","matches":[]}'],
+      )
 
       const bufferOf = (buffer: string) =>
         ask(

@@ -26,6 +26,7 @@ const replacing = <A extends object>(original: A, members: Partial<A>): A =>
 export const maskSink = (sink: Sink, mask: Mask): Sink => ({
   ...sink,
   ...(sink.check && { check: Effect.map(sink.check, mask) }),
+  ...(sink.sendTest && { sendTest: Effect.map(sink.sendTest, mask) }),
   ...(sink.noDigests && { noDigests: mask(sink.noDigests) }),
   ...(sink.noAggregate && { noAggregate: mask(sink.noAggregate) }),
   problems: mask(sink.problems ?? []),

@@ -60,6 +60,9 @@ export const guardSink = (sink: Sink): Sink => {
     ...(sink.incidentsAt && { incidentsAt: [...sink.incidentsAt] }),
     // A failure of `ready` counts like that of an attempt.
     ...(sink.ready && { ready: callHook("ready", memberOf(sink, "ready"), asDeliveryError) as Effect.Effect<void> }),
+    ...(sink.sendTest && {
+      sendTest: Effect.map(callHook("sendTest", memberOf(sink, "sendTest"), asDeliveryError), String),
+    }),
     ...(sink.check && {
       check: Effect.map(callHook("check", memberOf(sink, "check"), asDefect, sinkCheck), ({ result, reason }) => ({
         result,

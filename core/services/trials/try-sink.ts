@@ -15,12 +15,15 @@ export interface SinkTrials {
   readonly checkSink: (id: string) => Effect.Effect<SinkCheck, NotFound>
   /**
    * Posts one message that is marked as a test to a destination, with the title, severity and labels of `monitor` if
-   * it is given. It makes one attempt, and stores nothing.
+   * it is given. A webhook without a `body_template` gets a digest without matches, and `reason` has its answer. It
+   * makes one attempt, and stores nothing.
    */
   readonly testSink: (id: string, monitor?: string) => Effect.Effect<SinkCheck, NotFound>
 }
 
 const unknown = (reason: string): SinkCheck => ({ result: "UNKNOWN", reason })
+
+const noAnswer = (timeoutMs: number) => Effect.succeed(unknown(`no answer within ${timeoutMs} ms`))
 
 const checkOf = (failure: DeliveryError | null): SinkCheck => {
   if (failure === null) return { result: "GOOD", reason: null }
@@ -41,12 +44,15 @@ export const makeSinkTrials = Effect.gen(function* () {
     })
 
   const checkSink: SinkTrials["checkSink"] = (id) =>
-    withRuntime(id, ({ sink: { check, timeoutMs } }, module) => {
-      if (check === undefined) return Effect.succeed(unknown(`the plugin ${module} cannot check without sending`))
+    withRuntime(id, ({ sink: { check, sendTest, timeoutMs } }, module) => {
+      if (check === undefined) {
+        const advice = sendTest === undefined ? "" : "; send a test instead"
+        return Effect.succeed(unknown(`the plugin ${module} cannot check without sending${advice}`))
+      }
       return check.pipe(
         Effect.timeoutOrElse({
           duration: timeoutMs,
-          orElse: () => Effect.succeed(unknown(`no answer within ${timeoutMs} ms`)),
+          orElse: () => noAnswer(timeoutMs),
         }),
         Effect.catchCause((cause) => Effect.succeed(unknown(`defect in the sink: ${thrownText(Cause.squash(cause))}`))),
       )
@@ -74,10 +80,17 @@ export const makeSinkTrials = Effect.gen(function* () {
       id,
       Effect.fnUntraced(function* (runtime, module) {
         const item = yield* testItem(id, monitor)
-        if (plugins.sink(module)?.destination !== true) {
-          return unknown(`nothing was sent: ${module} is no destination, so its receiver could take a test for a match`)
+        const { sendTest, timeoutMs } = runtime.sink
+        if (plugins.sink(module)?.destination !== true && sendTest === undefined) {
+          return unknown(`nothing was sent: the receiver of this ${module} sink could take a test for a match`)
         }
         if (sinks.handle(id).paused !== null) return unknown("nothing was sent: the sink is paused; call resumeSink")
+        if (sendTest !== undefined) {
+          return yield* sendTest.pipe(
+            Effect.match({ onFailure: checkOf, onSuccess: (reason): SinkCheck => ({ result: "GOOD", reason }) }),
+            Effect.timeoutOrElse({ duration: timeoutMs, orElse: () => noAnswer(timeoutMs) }),
+          )
+        }
         const sent = yield* sendDirectly(runtime, item)
         return checkOf(sent._tag === "Sent" ? null : sent)
       }),

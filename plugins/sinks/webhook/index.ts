@@ -1,3 +1,4 @@
+import { randomBytes } from "node:crypto"
 import { Clock, Effect, Result } from "effect"
 import type { Delivery, Input, Problem, ResetEvent, SinkEvent } from "../../../core/plugin/index.ts"
 import {
@@ -108,7 +109,8 @@ export default SinkPlugin.make({
     const called = webhookUrl(url)
     const countRequest = config.rate_limit === undefined ? Effect.void : makeRateLimit(config.rate_limit)
 
-    const deliver = Effect.fnUntraced(function* (event: SinkEvent | ResetEvent, delivery: Delivery) {
+    /** Makes one attempt, and returns the function that words the answer. */
+    const post = Effect.fnUntraced(function* (event: SinkEvent | ResetEvent, delivery: Delivery) {
       const body = Buffer.from(yield* bodyOf(event, delivery))
       yield* countRequest
       yield* Effect.annotateCurrentSpan({ "http.request.method": "POST", "server.address": url.hostname })
@@ -130,9 +132,20 @@ export default SinkPlugin.make({
       }
       const failure = outcomeOf(response, explain, yield* Clock.currentTimeMillis, event.type === "digest")
       if (failure !== null) return yield* failure
+      return () => explain(Buffer.from(response.body).toString())
+    })
+
+    const deliver = (event: SinkEvent | ResetEvent, delivery: Delivery) => Effect.asVoid(post(event, delivery))
+
+    const sendTest = Effect.gen(function* () {
+      const event: SinkEvent = { type: "digest", matches: [] }
+      const id = randomBytes(32).toString("hex")
+      const answer = yield* post(event, { id, body: JSON.stringify(event), attempt: 1, nonce: null, lives: [] })
+      return answer()
     })
 
     const timeoutMs = config.timeout_ms + MARGIN_MS + (template?.timeoutMs ?? 0)
-    return { timeoutMs, ...template?.findings, deliver, reset: deliver }
+    // A template might turn even a digest without matches into a request that means something, so it has no test.
+    return { timeoutMs, ...template?.findings, deliver, reset: deliver, ...(template === null && { sendTest }) }
   }),
 })

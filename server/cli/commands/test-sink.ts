@@ -22,8 +22,14 @@ export const testSink = Command.make(
   },
   Effect.fnUntraced(function* ({ url, json, id, monitor }) {
     const { testSink: check } = yield* send(url, TEST_SINK, { id: Option.some(id), monitor })
-    if (json || check.result === "GOOD") yield* print(json, check, `sink ${id} accepted a test message`)
+    const answer = check.reason === null ? "" : `: ${oneLine(check.reason)}`
+    if (json || check.result === "GOOD") yield* print(json, check, `sink ${id} accepted a test message${answer}`)
     if (check.result === "GOOD") return
     return yield* new CommandFailed({ reason: oneLine(`sink ${id}: ${check.reason} (${check.result})`) })
   }),
-).pipe(withHelp({ summary: "Posts a test message to a destination, such as Slack.", examples: ["test-sink slack"] }))
+).pipe(
+  withHelp({
+    summary: "Posts a test message to a webhook, or to a destination such as Slack.",
+    examples: ["test-sink slack"],
+  }),
+)

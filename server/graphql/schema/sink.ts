@@ -253,7 +253,8 @@ mutation("checkSink", {
 mutation("testSink", {
   scope: "operate",
   type: SinkCheckType,
-  description: "Posts one message that is marked as a test to a destination. Other sinks are sent nothing.",
+  description:
+    "Posts one message that is marked as a test to a destination. A webhook without a `body_template` gets a digest without matches, and `reason` has its answer. Other sinks are sent nothing.",
   args: {
     id: arg.id({ description: "The sink's id." }),
     monitor: arg.id({ required: false, description: "Gives the message this monitor's title, severity and labels." }),

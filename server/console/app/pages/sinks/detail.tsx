@@ -146,7 +146,10 @@ const Settings = ({
       ...configFacts(config),
       ["Confirmations", confirmations !== null && confirmationsText(confirmations)],
       ["Buffer", buffer === "DURABLE" ? "Durable, in the database" : "In memory"],
-      ["Retry", `${counted(retry.maxAttempts, "attempt")}, at most ${formatDuration(retry.maxBackoffMs)} apart`],
+      [
+        "Retry",
+        `${buffer === "DURABLE" ? "Until it is delivered" : counted(retry.maxAttempts, "attempt")}, at most ${formatDuration(retry.maxBackoffMs)} apart`,
+      ],
       ["Throttle", throttle && `${formatInteger(throttle.maxDeliveries)} per ${formatDuration(throttle.windowMs)}`],
       [
         "Digest",
@@ -163,7 +166,8 @@ export default function SinkPage({ id }: { readonly id: string }) {
   const query = useApi(SINK, { id }, { everyMs: 5_000 })
   const { sink, plugins = [] } = query.data ?? {}
   const isDestination = plugins.some(({ name, destination }) => destination && name === sink?.module)
-  const trials = useTrials(id, isDestination, Boolean(sink?.failing))
+  const isPlainWebhook = sink?.module === "webhook" && isObject(sink.config) && sink.config["body_template"] == null
+  const trials = useTrials(id, isDestination || isPlainWebhook, Boolean(sink?.failing))
   const sinkState = useSinkState()
   // A program that has dropped its actions lacks the plugin, and can delete the sink here.
   if (sink && isActionsSink(sink) && plugins.some(({ name }) => name === sink.module))

@@ -26,7 +26,10 @@ export const policiesSchema = {
       description: "A durable buffer outlasts any outage of the receiver. With one in memory, the network waits.",
     },
     retry: group("Retry", "The delay doubles with each attempt.", {
-      maxAttempts: integer("Attempts", { default: 8 }),
+      maxAttempts: integer("Attempts", {
+        default: 8,
+        description: "A durable buffer ignores this, and never gives up.",
+      }),
       initialBackoffMs: integer("First delay (ms)", { default: 200 }),
       maxBackoffMs: integer("Longest delay (ms)", { default: 30_000 }),
     }),

@@ -31,7 +31,7 @@ const TITLES = {
 }
 
 /** The buttons that check and test a sink, and the notice with the last outcome. */
-export const useTrials = (id: string, isDestination: boolean, isFailing: boolean) => {
+export const useTrials = (id: string, hasTest: boolean, isFailing: boolean) => {
   const { mutate, isPending, variables, data, error } = useMutation({
     mutationFn: (kind: "check" | "test") => request(kind === "check" ? CHECK : TEST, { id }),
   })
@@ -43,7 +43,7 @@ export const useTrials = (id: string, isDestination: boolean, isFailing: boolean
   const buttons = (
     <>
       {button("check", "Check")}
-      {isDestination && button("test", "Send a test")}
+      {hasTest && button("test", "Send a test")}
     </>
   )
   const outcome = error ? (
