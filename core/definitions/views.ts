@@ -106,6 +106,10 @@ export interface WatchedAddressView extends WatchedAddress {
   readonly problems: ReadonlyArray<AddressProblem>
   /** What was widened, left out or left alone, as sentences. */
   readonly notes: ReadonlyArray<string>
+  /** Whether its monitors have yet to be derived from its present choices. */
+  readonly deriving: boolean
+  /** The latest time, in ms since 1970, until which a monitor keeps its former values. Null if none does. */
+  readonly heldUntil: number | null
   /** The presets that it has, each with the wider limits that were chosen against noise. */
   readonly derivedPresets: Readonly<Record<string, Readonly<Record<string, string>>>>
   /** The names of the presets that it gets without a choice, unless they are noise. */

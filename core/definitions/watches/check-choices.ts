@@ -14,6 +14,12 @@ const NUMBERS = {
   duration: { read: shortPeriodMs, show: (ms: number) => formatDuration(ms) },
 }
 
+/** Whether a number has a comma that does not separate thousands, as `2,5` and `0,500` have. */
+const hasDecimalComma = (text: string): boolean => {
+  const digits = /^[\d.,]*/.exec(text)![0]
+  return digits.includes(",") && !/^[1-9]\d{0,2}(?:,\d{3})+(?:\.\d+)?$/.test(digits)
+}
+
 const rangeFault = (text: string, { type, range }: PresetParameter): string | null => {
   if (range === undefined) return null
   const { read, show } = NUMBERS[type === "duration" ? type : "number"]
@@ -33,6 +39,8 @@ const valueFault = (
   const shown = `'${oneLine(text, 60)}'`
   if (text === "" || type === "text") return null
   if (type !== "address") {
+    if (type !== "duration" && hasDecimalComma(text))
+      return `${shown} is ambiguous; a comma separates thousands, and a point the decimals, as in 250,000.5`
     const [form, example] =
       type === "duration"
         ? [/^\d.*[a-z]$/i, "a time such as 15m, 25h or 7d"]

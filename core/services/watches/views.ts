@@ -1,9 +1,11 @@
 import type { Catalog } from "../../definitions/catalog/catalog.ts"
 import type { WatchedAddressView, WatchView } from "../../definitions/views.ts"
 import { entriesOf, type WatchEntry } from "../../definitions/watches/watch-table.ts"
+import { revisionOf } from "../../model/canonical.ts"
 import { addressKey } from "../../model/watch.ts"
 import type { StoredWatch } from "../../storage/stored.ts"
 import { leftAlone, leftAloneText } from "./adoption.ts"
+import { choicesOf } from "./choices.ts"
 import { type State, stateOf } from "./state.ts"
 
 const presetsOf = ({ monitors, uncounted, widened }: State) =>
@@ -11,7 +13,12 @@ const presetsOf = ({ monitors, uncounted, widened }: State) =>
     [...Object.values(monitors).map(({ preset }) => preset), ...uncounted].map((name) => [name, widened[name] ?? {}]),
   )
 
-const addressView = (catalog: Catalog, entry: WatchEntry): WatchedAddressView => {
+const heldUntilOf = ({ monitors }: State): number | null => {
+  const ends = Object.values(monitors).flatMap(({ wait }) => wait?.atMost ?? [])
+  return ends.length === 0 ? null : Math.max(...ends)
+}
+
+const addressView = (catalog: Catalog, watch: StoredWatch, entry: WatchEntry): WatchedAddressView => {
   const derivation = catalog.watches.derivations.get(addressKey(entry))
   const { summary = null, inspectedAt = null, monitors = [], problems = [], notes = [] } = derivation ?? {}
   // An address that may be a mistake is still watched as its watch says.
@@ -30,6 +37,8 @@ const addressView = (catalog: Catalog, entry: WatchEntry): WatchedAddressView =>
       ...notes,
       ...(derivation ? leftAlone(derivation) : []).map((id) => leftAloneText(catalog, id)),
     ],
+    deriving: stateOf(derivation).choices !== revisionOf(choicesOf(watch.definition, entry.written)),
+    heldUntil: heldUntilOf(stateOf(derivation)),
     derivedPresets: presetsOf(stateOf(derivation)),
     usualPresets: stateOf(derivation).usual,
     hasController: control === null ? null : control.length > 0,
@@ -39,6 +48,6 @@ const addressView = (catalog: Catalog, entry: WatchEntry): WatchedAddressView =>
 
 export const watchView = (catalog: Catalog, stored: StoredWatch): WatchView => ({
   ...stored.definition,
-  addresses: entriesOf(stored).map((entry) => addressView(catalog, entry)),
+  addresses: entriesOf(stored).map((entry) => addressView(catalog, stored, entry)),
   revision: stored.revision,
 })

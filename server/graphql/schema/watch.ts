@@ -46,6 +46,15 @@ const WatchedAddressType = builder.objectRef<WatchedAddressView>("WatchedAddress
       description:
         "Which limits were widened, and which monitors were left out as noise or are left to their own definitions.",
     }),
+    deriving: t.exposeBoolean("deriving", {
+      description: "Whether its monitors have yet to be derived from its present choices.",
+    }),
+    heldUntil: t.expose("heldUntil", {
+      type: "DateTime",
+      nullable: true,
+      description:
+        "Set while a monitor keeps its former values, so that it does not report a change twice: when that ends at the latest.",
+    }),
     derivedPresets: t.expose("derivedPresets", {
       type: "JSON",
       description: "The presets that it has, by name, each with the wider limits that were chosen against noise.",

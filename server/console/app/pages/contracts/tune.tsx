@@ -10,8 +10,8 @@ import { Loaded } from "../../ui/loaded.tsx"
 import { errorAt, problemsUnder } from "../../ui/problems.ts"
 import { Fold } from "../../ui/schema-form/fold.tsx"
 import { labelOf } from "../../ui/schema-form/schema.ts"
-import { toast } from "../../ui/toast.tsx"
 import { counted, sentence } from "../../ui/values.tsx"
+import { tellOutcome } from "./outcome.ts"
 import { type Edit, editedChoice, textOf } from "./tuning.ts"
 import {
   type Choices,
@@ -125,7 +125,7 @@ const TuneForm = ({ watch, entry, known, onReload, onClose }: FormProps) => {
     const tuned = (one: (typeof before.addresses)[number]) =>
       isAt(one, entry!) ? { ...one, name: name.trim() || null, presets } : one
     const input = entry ? { ...before, addresses: before.addresses.map(tuned) } : { ...before, presets }
-    put.mutate({ input }, { onSuccess: () => (toast("Saved. The monitors follow in a moment."), onClose()) })
+    put.mutate({ input }, { onSuccess: () => (void tellOutcome(watch.id, entry), onClose()) })
   }
 
   const problems = problemsUnder(problemsOf(put.error), `${path}presets`)
