@@ -20,6 +20,8 @@ export interface Devnet extends Anvil {
   readonly protocol: Protocol
   /** When it was started, in ms since 1970. Only the blocks of its made-up past are older. */
   readonly startedAt: number
+  /** The last block of its made-up past. */
+  readonly lastOfPast: number
   /** Adds deposits to the traffic. There are none before, so a ledger that already reads the chain gets them all. */
   readonly startDeposits: Effect.Effect<void>
 }
@@ -64,6 +66,7 @@ export const startDevnetThatReorganises: (
     token: TOKEN_ADDRESS,
     protocol,
     startedAt: nowSeconds * 1000,
+    lastOfPast: Number(last),
     startDeposits: Effect.sync(() => void (hasDeposits = true)),
   } satisfies Devnet
 })

@@ -25,6 +25,8 @@ export interface SimulatedDevnet {
   readonly chainId: 31337
   readonly urls: ReadonlyArray<string>
   readonly token: Address
+  /** The last of the blocks that it begins with. */
+  readonly lastOfPast: number
 }
 
 export interface SimulatedOptions {
@@ -153,5 +155,10 @@ export const startSimulatedDevnet: (
   const others = yield* Effect.replicateEffect(startNode(chain, 0), NODES - 1)
   const nodes = [first, ...others]
   yield* Effect.forkScoped(seeded(keepMining(chain, mischiefOf(nodes, options), options)))
-  return { chainId: CHAIN_ID, urls: nodes.map(({ url }) => url), token: TOKEN_ADDRESS } satisfies SimulatedDevnet
+  return {
+    chainId: CHAIN_ID,
+    urls: nodes.map(({ url }) => url),
+    token: TOKEN_ADDRESS,
+    lastOfPast: FIRST_BLOCKS,
+  } satisfies SimulatedDevnet
 })

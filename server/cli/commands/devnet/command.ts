@@ -107,6 +107,7 @@ const startReal = Effect.fnUntraced(function* (hasLedger: boolean, chainPort: nu
   return {
     urls: [chain.url],
     token: chain.token,
+    lastOfPast: chain.lastOfPast,
     trial: yield* makeTrial(chain),
     ...(hasLedger && { startDeposits: chain.startDeposits }),
   } satisfies Demo

@@ -16,6 +16,7 @@ import type { TracingEnvironment } from "../../../tracing/environment.ts"
 import { ignoredDatabaseOfDotEnv, unreadDotEnv } from "../../process/dot-env.ts"
 import { survivePluginErrors } from "../../process/uncaught.ts"
 import type { Engine } from "../../runtime/engine.ts"
+import { prepareRewinds } from "../devnet/old-chain.ts"
 import { keepStatusLine } from "../devnet/status-line.ts"
 import type { Trial } from "../devnet/trial.ts"
 
@@ -87,6 +88,8 @@ const tokenInShell = (setting: Redacted.Redacted | null): string =>
 export interface Demo {
   readonly urls: ReadonlyArray<string>
   readonly token: string
+  /** The last block of the chain's made-up past. */
+  readonly lastOfPast: number
   readonly trial?: Trial
   /** Starts the deposits that the demo's action credits. It is missing if the demo runs no action. */
   readonly startDeposits?: Effect.Effect<void>
@@ -151,7 +154,9 @@ export const runServer = <E>(
     Effect.gen(function* () {
       const { url, consoleUrl } = yield* GraphqlServer
       if (environment.seedsDir !== null) yield* followSeeds(environment.seedsDir)
+      const leaveOldChain = devnet === undefined ? Effect.void : yield* prepareRewinds(devnet.lastOfPast)
       yield* Deferred.succeed(ready, undefined)
+      yield* leaveOldChain
       // The demo's banner offers a theft, which must not come before the watch can see it.
       if (devnet?.trial !== undefined) yield* devnet.trial.untilReady
       if (devnet?.startDeposits !== undefined) yield* devnet.startDeposits
