@@ -1,4 +1,4 @@
-import { Component, type ReactNode, Suspense } from "react"
+import { Component, type ReactNode, Suspense, useEffect } from "react"
 import { useLocation } from "wouter"
 import { connection } from "../api/follow.ts"
 import { AddressNames, useAddressNames } from "../api/names.ts"
@@ -14,24 +14,36 @@ import { Navigation } from "./navigation.tsx"
 import { Pages } from "./pages.tsx"
 import "./shell.css"
 
+/** Whether the server has been away since the console was loaded. */
+let wasLost = false
+connection.subscribe(() => (wasLost ||= connection.get() === "lost"))
+
 /**
- * Shows an error with a button to reload in place of a page that fails. A page fails to load while the server is away,
- * and after an upgrade has replaced its files.
+ * Stands in for a page that has failed, as one does while the server is away, and after an upgrade has replaced its
+ * files. Browsers never fetch a failed module again, so it reloads the console when the server is back. That happens
+ * once for each outage, so a page that fails for another reason causes no loop.
  */
+const FailedPage = ({ error }: { readonly error: unknown }) => {
+  const state = useStore(connection)
+  useEffect(() => {
+    if (state === "connected" && wasLost) location.reload()
+  }, [state])
+  return (
+    <Page title="This page cannot be shown">
+      <Notice tone="bad" action={<Button onPress={() => location.reload()}>Reload</Button>}>
+        {state === "lost" ? "It loads as soon as the server is back." : String(error)}
+      </Notice>
+    </Page>
+  )
+}
+
 class PageBoundary extends Component<{ readonly children: ReactNode }, { readonly error?: unknown }> {
   override state: { readonly error?: unknown } = {}
 
   static getDerivedStateFromError = (error: unknown) => ({ error })
 
   override render() {
-    if (!("error" in this.state)) return this.props.children
-    return (
-      <Page title="This page cannot be shown">
-        <Notice tone="bad" action={<Button onPress={() => location.reload()}>Reload</Button>}>
-          {String(this.state.error)}
-        </Notice>
-      </Page>
-    )
+    return "error" in this.state ? <FailedPage error={this.state.error} /> : this.props.children
   }
 }
 

@@ -76,7 +76,7 @@ interface MessageMatch {
 }
 
 /** The transaction and the block of a match, which the sources of chains put into their events. */
-const placeOf = (match: MessageMatch | undefined) => {
+export const placeOf = (match: MessageMatch | undefined) => {
   const { transaction, block } = (match?.event ?? {}) as Partial<Record<string, Record<string, unknown> | null>>
   const hash = transaction?.["hash"]
   const number = block?.["number"]

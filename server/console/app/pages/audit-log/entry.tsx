@@ -37,22 +37,29 @@ const PAGES: Readonly<Record<string, (id: string) => string>> = {
 }
 
 /**
- * Words an entry's operation, such as `putMonitor` as `Create monitor` or `Edit monitor`. The words stay true for a
- * step that was refused.
- */
-const stepOf = ({ operation, before, after, arguments: args }: Entry): string => {
-  const { validateOnly, dryRun } = args as Readonly<Record<string, unknown>>
-  const put = after === null ? "save" : before === null ? "create" : "edit"
-  const words = capitalised(operation.replace(/^(put|update)/, put).replaceAll(/(?=[A-Z])/g, " "))
-  return validateOnly || dryRun ? `${words} (check only)` : words
-}
-
-/**
  * Whether an entry's `before` and `after` are definitions. For a list and for a bulk operation, `after` holds numbers
  * instead.
  */
 const hasDefinitions = ({ operation, kind }: Entry) =>
   kind !== "list" && /^(put|update|change|delete|apply)/.test(operation)
+
+/**
+ * Words what an entry did to its resource, such as `Create monitor`. One operation may change several: `changeWatch`
+ * also deletes monitors. An entry that changed no definition is worded by its operation, which is true even if it
+ * was refused.
+ */
+const stepOf = (entry: Entry): string => {
+  const { operation, kind, before, after } = entry
+  const { validateOnly, dryRun, add, remove } = entry.arguments as Readonly<Record<string, unknown>>
+  const put = after === null ? "save" : before === null ? "create" : "edit"
+  const words = capitalised(operation.replace(/^(put|update)/, put).replaceAll(/(?=[A-Z])/g, " "))
+  if (validateOnly || dryRun) return `${words} (check only)`
+  if (!hasDefinitions(entry) || kind === null || (before ?? after) === null) return words
+  if (after === null) return `Delete ${kind}`
+  if (operation === "changeWatch" && kind === "watch" && !add !== !remove)
+    return add ? "Add to watch" : "Remove from watch"
+  return capitalised(`${put} ${kind}`)
+}
 
 const Details = ({ entry }: { readonly entry: Entry }) => {
   const { operation, kind, resource, actor, before, after, outcome, error } = entry

@@ -96,7 +96,7 @@ export const ChangeForm = ({ list }: { readonly list: List }) => {
       {since !== null && (
         <TimeField
           label="Since"
-          description="Choose a minute before the address was given out. Earlier payments then arrive late, once, but none from before a monitor was last edited."
+          description="Choose a minute before the address was given out. Earlier payments then arrive late and once, back to the network's start. Monitors that raise alerts look back only to their last edit."
           error={isTried && isSinceWrong ? "Choose a date and time in the past." : errorAt(problems, "since")}
           value={since}
           onChange={setSince}

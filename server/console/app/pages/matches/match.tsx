@@ -18,6 +18,7 @@ import { Deliveries, Failures } from "./deliveries.tsx"
 import { POLL_MS } from "./live-matches.ts"
 import { LossPanel } from "./loss-panel.tsx"
 import { MatchDeliveries } from "./outcomes.tsx"
+import { Retracted } from "./retracted.tsx"
 import { Silenced } from "./silenced.tsx"
 import { severityOf, StoryMatch, useStory } from "./story.tsx"
 import { WaitingPanel } from "./waiting-panel.tsx"
@@ -57,8 +58,14 @@ const MATCH = graphql(
 /** A match with everything that its page shows. */
 type DetailedMatch = NonNullable<ResultOf<typeof MATCH>["match"]>
 
+/** A sum with its unit. The message has an amount only if it is certain what the gate adds up. */
+const totalOf = (sum: string, amount: StoryMatch["message"]["amount"]): string => {
+  if (amount === null) return `${formatInteger(sum)} base units`
+  return `${amount.value.replace(/^\d+/, (whole) => formatInteger(whole))} ${visible(amount.asset)}`
+}
+
 const Origin = ({
-  match: { id, monitor, network, time, cursor, alert, sum, count },
+  match: { id, monitor, network, time, cursor, alert, sum, count, message },
 }: {
   readonly match: DetailedMatch
 }) => (
@@ -79,7 +86,7 @@ const Origin = ({
         ],
         ["Time", time && <ExactTime key="time" value={time} />],
         ["Block", formatInteger(cursor.primary)],
-        ["Total", sum !== null && `${formatInteger(sum)} from ${counted(count ?? 0, "hit")}`],
+        ["Total", sum !== null && `${totalOf(sum, message.amount)} from ${counted(count ?? 0, "hit")}`],
         ["Alert since", alert && <ExactTime key="since" value={alert.since} />],
         ["Alert key", alert?.key ? <code key="key">{visible(alert.key)}</code> : null],
         [
@@ -145,11 +152,7 @@ const Summary = ({ match }: { readonly match: DetailedMatch }) => {
 
 const Details = ({ match }: { readonly match: DetailedMatch }) => (
   <>
-    {match.retracted && (
-      <Notice tone="warning" title="This match is retracted">
-        It no longer holds, after a reorganisation, a correction by its source, or a rewind.
-      </Notice>
-    )}
+    {match.retracted && <Retracted match={match} />}
     <Failures match={match} />
     <Summary match={match} />
     <Section title="What happened at each sink">

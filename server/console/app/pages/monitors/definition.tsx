@@ -14,7 +14,7 @@ const GATES: Readonly<Record<Gate["type"], (gate: Gate) => string>> = {
   THRESHOLD: ({ count, windowMs }) => `Matches after ${counted(count ?? 0, "hit")} within ${formatDuration(windowMs)}.`,
   MAX_ONCE: ({ windowMs }) => `Matches at most once in ${formatDuration(windowMs)}.`,
   SUM: ({ above, window }) =>
-    `Matches when a total exceeds ${/^\d+$/.test(above!) ? formatInteger(above!) : visible(above!)} within ${window}.`,
+    `Matches when a total exceeds ${/^\d+$/.test(above!) ? `${formatInteger(above!)} base units` : visible(above!)} within ${window}.`,
   EDGE: () => "Fires an alert when the predicate begins to hold, and resolves it when that ends.",
   ABSENCE: ({ window }) => `Fires an alert when no hit comes for ${window}.`,
 }

@@ -1,3 +1,4 @@
+import { useEffect, useState } from "react"
 import { Link, useParams } from "wouter"
 import { graphql, type ResultOf } from "../../api/graphql.ts"
 import { useApi } from "../../api/queries.ts"
@@ -65,6 +66,38 @@ const STATUSES = {
 
 const isMined = (status: keyof typeof STATUSES | undefined): boolean => status === "SUCCEEDED" || status === "REVERTED"
 
+/** How often a transaction that may still change is read again. Each read spends the node's quota. */
+const POLL_MS = 15_000
+
+/** The age from which a block counts as final here: twice the hour of Bitcoin's six confirmations. */
+const FINAL_MS = 2 * 3_600_000
+
+const UNDONE =
+  "It was in a block while this page was open, and the nodes no longer have it in one. It may be mined again."
+
+/**
+ * Reads a transaction, and keeps reading it while a reorganisation can undo it. Nodes forget a dropped transaction, or
+ * call it pending, so only a page that has seen it mined knows that it was undone.
+ */
+const useTransaction = (network: string, hash: string, enabled: boolean) => {
+  const query = useApi(TRANSACTION, { network, hash }, { once: true, enabled })
+  const { data, dataUpdatedAt, refetch } = query
+  const read = data?.transaction
+  const [wasMined, setMined] = useState(false)
+  if (!wasMined && isMined(read?.status)) setMined(true)
+  const isUndone = wasMined && !isMined(read?.status)
+  const isFinal = read?.time != null && isMined(read.status) && dataUpdatedAt - Date.parse(read.time) > FINAL_MS
+  const mayChange = wasMined ? !isFinal : read !== undefined && read.status !== "UNKNOWN"
+  useEffect(() => {
+    if (!mayChange) return
+    const timer = setInterval(() => document.hidden || void refetch({ cancelRefetch: false }), POLL_MS)
+    return () => clearInterval(timer)
+  }, [mayChange, refetch])
+  const transaction: Props["transaction"] | undefined =
+    read && isUndone ? { ...read, status: "ORPHANED", failures: [], notes: [UNDONE] } : read
+  return { query, transaction }
+}
+
 const Call = ({ call }: { readonly call: Props["transaction"]["calls"][number] }) => (
   <div className="panel padded stack">
     <h3>
@@ -128,8 +161,8 @@ const Report = ({ transaction }: Props) => {
 export const Transaction = ({ id: hash }: { readonly id: string }) => {
   const { network } = useParams<{ network: string }>()
   const mayAsk = useHasScope("OPERATE")
-  const query = useApi(TRANSACTION, { network, hash }, { once: true, enabled: mayAsk })
-  const { status, url, failures = [] } = query.data?.transaction ?? {}
+  const { query, transaction } = useTransaction(network, hash, mayAsk)
+  const { status, url, failures = [] } = transaction ?? {}
   return (
     <Page
       title="Transaction"
@@ -154,7 +187,7 @@ export const Transaction = ({ id: hash }: { readonly id: string }) => {
       }
     >
       {mayAsk ? (
-        <Loaded query={query}>{({ transaction }) => <Report transaction={transaction} />}</Loaded>
+        <Loaded query={query}>{() => <Report transaction={transaction!} />}</Loaded>
       ) : (
         <Notice tone="neutral" title="Only its matches are shown">
           Reading its call and transfers spends the node's quota, which needs a token with the scope operate.
