@@ -30,6 +30,21 @@ it("reads a table as a seed file is read, and says what it skips", () => {
     assert.include(readPasted(text).errors[0], "would drop 0xa1")
 })
 
+it("reads several pasted rows exactly as it reads them in a file", async () => {
+  for (const text of [
+    "0xa1\n#N/A\n0xb2",
+    "0xa1\n#REF!",
+    "#N/A",
+    "0xa1\t0xb2\n0xc3\t",
+    "0xa1,0xb2\n,0xc3",
+    "1\n1.23E+21",
+  ]) {
+    const pasted = readPasted(text)
+    assert.deepEqual(pasted, await readUploaded(new Blob([text])), JSON.stringify(text))
+    assert.isNotEmpty([...pasted.errors, ...pasted.notes], JSON.stringify(text))
+  }
+})
+
 it("reads a file as spreadsheets save it, and refuses what they have damaged", async () => {
   const read = (text: string, encoding?: BufferEncoding) => readUploaded(new Blob([Buffer.from(text, encoding)]))
   for (const file of [

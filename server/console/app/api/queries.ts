@@ -2,6 +2,7 @@ import { print } from "@0no-co/graphql.web"
 import {
   keepPreviousData,
   MutationCache,
+  notifyManager,
   QueryCache,
   QueryClient,
   useMutation,
@@ -33,6 +34,9 @@ const checkCaller = ({ code }: ApiError): void => {
     void queryClient.invalidateQueries({ queryKey: CALLER }, { cancelRefetch: false })
   }
 }
+
+// By default a button becomes pending only after a timer, and a second click can come before that.
+notifyManager.setScheduler(queueMicrotask)
 
 export const queryClient: QueryClient = new QueryClient({
   queryCache: new QueryCache({ onError: (error, query) => query.queryKey[0] === CALLER[0] || checkCaller(error) }),

@@ -1,4 +1,4 @@
-import { type ReactNode, useId } from "react"
+import { type MouseEvent, type ReactNode, useId } from "react"
 import {
   FieldError,
   Form as AriaForm,
@@ -17,20 +17,37 @@ interface FieldProps {
   readonly error?: string
 }
 
-/** Moves the focus to a field that is marked `data-unreadable`, and says whether there is one. */
+/**
+ * Moves the focus to a field that is marked `data-unreadable`, and says whether there is one. The field gets the event
+ * `invalid`, as from the browser's own validation.
+ */
 export const focusUnreadable = (form: HTMLFormElement): boolean => {
-  const field = form.querySelector<HTMLElement>("[data-unreadable] :is(input, textarea)")
-  for (const fold of form.querySelectorAll("details")) fold.open ||= fold.contains(field)
+  const marked = form.querySelector("[data-unreadable]")
+  if (marked === null) return false
+  for (const fold of form.querySelectorAll("details")) fold.open ||= fold.contains(marked)
+  const field = marked.querySelector<HTMLElement>("input, textarea") ?? marked.querySelector("select")
+  field?.dispatchEvent(new Event("invalid"))
   field?.focus()
-  return field !== null
+  return true
 }
 
+/** Ignores the second click of a double click on the button that sends, even if the first was answered in between. */
+const ignoreSecondClick = (event: MouseEvent) => {
+  if (event.detail > 1 && (event.target as Element).closest("[type=submit]")) event.preventDefault()
+}
+
+/** A form that is sent only if all of its fields can be read, and not again while its primary button is pending. */
 export const Form = ({ onSubmit, children }: { readonly onSubmit: () => void; readonly children: ReactNode }) => (
   // Native validation would keep a form with an error of the server from being sent again.
   <AriaForm
     className="form"
     validationBehavior="aria"
-    onSubmit={(event) => (event.preventDefault(), focusUnreadable(event.currentTarget) || onSubmit())}
+    onClickCapture={ignoreSecondClick}
+    onSubmit={(event) => {
+      event.preventDefault()
+      const isSending = event.currentTarget.querySelector("[data-variant=primary][data-pending]") !== null
+      if (!isSending && !focusUnreadable(event.currentTarget)) onSubmit()
+    }}
   >
     {children}
   </AriaForm>

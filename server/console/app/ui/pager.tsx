@@ -9,17 +9,28 @@ interface Paging {
   readonly back: () => void
 }
 
-/** The place in a list that is read with cursors. It starts again when the filter changes. */
+type Cursors = ReadonlyArray<string>
+
+const keptCursors = (key: string): Cursors => (history.state as Record<string, Cursors> | null)?.[key] ?? []
+
+/**
+ * The place in a list that is read with cursors. It starts again when the filter changes. The browser's history keeps
+ * it, so that going back returns to the same page.
+ */
 export const usePaging = (filter: object): Paging => {
   const key = JSON.stringify(filter)
-  const [state, setState] = useState({ key, cursors: [] as ReadonlyArray<string> })
-  if (state.key !== key) setState({ key, cursors: [] })
-  const cursors = state.key === key ? state.cursors : []
+  const [state, setState] = useState({ key, cursors: keptCursors(key) })
+  const cursors = state.key === key ? state.cursors : keptCursors(key)
+  if (state.key !== key) setState({ key, cursors })
+  const turnTo = (next: Cursors) => {
+    history.replaceState({ ...history.state, [key]: next }, "")
+    setState({ key, cursors: next })
+  }
   return {
     cursor: cursors.at(-1) ?? null,
     page: cursors.length,
-    forward: (cursor) => cursors.includes(cursor) || setState({ key, cursors: [...cursors, cursor] }),
-    back: () => setState({ key, cursors: cursors.slice(0, -1) }),
+    forward: (cursor) => cursors.includes(cursor) || turnTo([...cursors, cursor]),
+    back: () => turnTo(cursors.slice(0, -1)),
   }
 }
 

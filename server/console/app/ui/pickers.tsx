@@ -83,7 +83,17 @@ export const SinkSelect = (props: Props) => {
   return <IdSelect {...props} kind="sink" resources={data?.sinks} isUnread={isLoadingError} />
 }
 
-/** A field that picks a monitor. It searches on the server, and only while it has the focus. */
+interface MonitorPickerProps extends Props {
+  /** Whether it adds monitors to a form. Text that was not picked then keeps the form from being sent. */
+  readonly isAdding?: boolean
+}
+
+const NOT_ADDED = "This monitor is not added yet. Press Enter to add it, or clear the field."
+
+/**
+ * A field that picks a monitor. It searches on the server, and only while it has the focus. No text is dropped when
+ * the focus leaves, because an empty field means all monitors: a filter takes it as an id, and a form shows an error.
+ */
 export const MonitorPicker = ({
   label,
   isLabelHidden,
@@ -91,18 +101,27 @@ export const MonitorPicker = ({
   onChange,
   placeholder = "All monitors",
   error,
-}: Props) => {
+  isAdding = false,
+}: MonitorPickerProps) => {
   const [typed, setTyped] = useState<string | null>(null)
   const [isFocused, setFocused] = useState(false)
   const text = useSettled(typed ?? "")
   const query = useApi(MONITORS, { text }, { enabled: isFocused, keepPrevious: true })
   const found = query.data?.searchMonitors.edges.map(({ node }) => node) ?? []
   const chosen = useApi(MONITOR, { id: value }, { enabled: value !== "" })
-  const problem = chosen.data?.monitor === null ? missing("monitor") : error
+  const isUnpicked = isAdding && typed !== null
+  // The error waits until the form is sent. Shown when the focus leaves, it would move the button that is being pressed.
+  const [isRefused, setRefused] = useState(false)
+  const problem = isUnpicked && isRefused ? NOT_ADDED : chosen.data?.monitor === null ? missing("monitor") : error
   const isCurrent = text === typed && !query.isPlaceholderData
   const choose = (id: string) => {
     setTyped(null)
+    setRefused(false)
     if (id !== value) onChange(id)
+  }
+  const changeFocus = (hasFocus: boolean) => {
+    setFocused(hasFocus)
+    if (!hasFocus && !isAdding && typed !== null) choose(typed.trim())
   }
   return (
     <ComboBox
@@ -110,20 +129,31 @@ export const MonitorPicker = ({
       allowsEmptyCollection
       items={found}
       inputValue={typed ?? value}
-      selectedKey={value || null}
+      selectedKey={typed === null && value !== "" ? value : null}
       isInvalid={problem !== undefined}
-      onFocusChange={setFocused}
-      onInputChange={(input) => (input === "" ? choose("") : setTyped(input))}
-      onSelectionChange={(id) => choose(String(id ?? ""))}
-      onKeyDown={({ key, target }) => {
+      data-unreadable={isUnpicked || undefined}
+      onFocusChange={changeFocus}
+      onSelectionChange={(id) => id !== null && choose(String(id))}
+      onKeyDown={(event) => {
+        const { key, target } = event
+        if (key === "Escape") choose(value)
         // Enter without a highlighted option takes the monitor with the typed id, or the best result.
         if (key !== "Enter" || !typed || (target as Element).hasAttribute("aria-activedescendant")) return
+        // It must not also send the form.
+        event.preventDefault()
         const id = typed.trim()
         choose(isCurrent && !found.some((monitor) => monitor.id === id) ? (found[0]?.id ?? id) : id)
       }}
     >
       <Label className={isLabelHidden ? "visually-hidden" : "label"}>{label}</Label>
-      <Input className="input" placeholder={placeholder} maxLength={500} />
+      <Input
+        className="input"
+        placeholder={placeholder}
+        maxLength={500}
+        // Not `onInputChange`, which also empties the field if the chosen monitor is not among those that were found.
+        onChange={({ target: { value: input } }) => (input.trim() === "" ? choose("") : setTyped(input))}
+        onInvalid={() => setRefused(true)}
+      />
       <FieldError className="field-error">{problem}</FieldError>
       <Popover className="picker panel" placement="bottom start" offset={4}>
         <ListBox<(typeof found)[number]>

@@ -1,5 +1,5 @@
 import { decodeTable } from "../../../../../core/base/decode-text.ts"
-import { isHexOrAddress, valueOfNumberedRow } from "../../../../../core/base/list-text/cells.ts"
+import { COMMENT, ERROR_CELL, isHexOrAddress, valueOfNumberedRow } from "../../../../../core/base/list-text/cells.ts"
 import { isJson } from "../../../../../core/base/list-text/json.ts"
 import { readListText } from "../../../../../core/base/list-text/read.ts"
 import type { Findings } from "../../../../../core/base/list-text/reading.ts"
@@ -24,17 +24,17 @@ const separated = (text: string): ReadonlyArray<string> => {
   return words.every(isHexOrAddress) ? words : [cleaned(text)]
 }
 
-const valuesOfRow = (row: string): ReadonlyArray<string> => row.split(/[,\t]/).flatMap(separated)
-
-/** The values of a text that only enumerates them, also with commas in between. Null for a table, or for mixed text. */
+/**
+ * The values of a text whose only row enumerates several. Null for any other text: several rows may be a spreadsheet's,
+ * whose gaps and columns only the reader of files finds.
+ */
 const enumerated = (text: string): ReadonlyArray<string> | null => {
   const lines = text.split(/[\r\n]+/).map((line) => line.trim())
-  if (lines.some((line) => valueOfNumberedRow(line) !== undefined)) return null
-  const rows = lines.filter((line) => line !== "" && !line.startsWith("#"))
-  const isTable =
-    rows.length > 1 && rows.every((row) => /[,;\t]/.test(row) && !row.endsWith(",") && valuesOfRow(row).length > 1)
-  if (rows.length === 0 || isTable) return null
-  const values = rows.flatMap(valuesOfRow)
+  if (lines.some((line) => ERROR_CELL.test(line) || valueOfNumberedRow(line) !== undefined)) return null
+  const [row, ...others] = lines.filter((line) => line !== "" && !COMMENT.test(line))
+  if (row === undefined || others.length > 0) return null
+  const values = row.split(/[,\t]/).flatMap(separated)
+  if (values.length < 2 || values.some((value) => ERROR_CELL.test(value))) return null
   return values.every(isHexOrAddress) || !text.split(/\W+/).some(isHexOrAddress) ? values : null
 }
 
@@ -57,11 +57,14 @@ const readAsSeed = (text: string): Pasted => {
   if (otherJson !== null) return refused(otherJson)
   if (errors.first.length > 0) return refused(...textsOf(errors))
   const ofTable = column === null ? [] : [`only column ${column} is read, which has the addresses`]
-  return { values: [...new Set(values.map(cleaned))], errors: [], notes: [...ofTable, ...warnings, ...textsOf(gaps)] }
+  const notes = [...ofTable, ...warnings, ...textsOf(gaps)]
+  if (values.length === 0) return refused("has no values", ...notes)
+  return { values: [...new Set(values.map(cleaned))], errors: [], notes }
 }
 
-/** Reads a paste like a list's seed file, except that one line may also enumerate several values. */
+/** Reads a paste like a list's seed file, except that a single line may also enumerate several values. */
 export const readPasted = (text: string): Pasted => {
+  if (text.trim() === "") return { values: [], errors: [], notes: [] }
   const listed = isJson(text) ? null : enumerated(text)
   return listed === null ? readAsSeed(text) : { values: [...new Set(listed)], errors: [], notes: [] }
 }
@@ -78,8 +81,7 @@ export const readUploaded = async (file: Blob): Promise<Pasted> => {
   if (buffer === null) return refused("could not be read; choose it again")
   const bytes = new Uint8Array(buffer)
   if (WORKBOOKS.has(bytes.subarray(0, 4).join())) return refused("is a workbook or an archive; save it as CSV")
-  const read = readAsSeed(decodeTable(bytes))
-  return read.values.length + read.errors.length === 0 ? refused("has no values", ...read.notes) : read
+  return readAsSeed(decodeTable(bytes))
 }
 
 /** The values that are neither hex nor addresses, if others are. They are probably mistakes. */

@@ -52,7 +52,7 @@ export const ValuesField = ({ pasted: { given, give, values, strays, notes, erro
         isCode
         isReadOnly={!isTyped}
         description={
-          isTyped ? `One per line, separated by commas, or a table with one column of addresses.${found}` : found
+          isTyped ? `One per line, one line with commas, or a table with one column of addresses.${found}` : found
         }
         error={wrong}
         value={

@@ -1,5 +1,6 @@
 import { graphql, type ResultOf } from "../../api/graphql.ts"
 import { useApi } from "../../api/queries.ts"
+import { useParameters } from "../../shell/location.ts"
 import { Status, type Tone } from "../../ui/badge.tsx"
 import { Button } from "../../ui/button.tsx"
 import { Loaded } from "../../ui/loaded.tsx"
@@ -122,7 +123,8 @@ const summaryOf = (found: ReadonlyArray<MatchSearchResult>, page: number, hasOld
 
 /** The stored matches that a search or a period selects, with what became of each. */
 export const Results = ({ selection }: { readonly selection: Selection }) => {
-  const paging = usePaging(selection)
+  // Not by the selection, whose range counts back from another time when the reader returns.
+  const paging = usePaging(useParameters()[0])
   const query = useApi(FOUND, { ...selection, before: paging.cursor }, { everyMs: POLL_MS, keepPrevious: true })
   const problem = query.error?.problems[0]
   if (problem?.path === "search")

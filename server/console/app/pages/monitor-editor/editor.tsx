@@ -126,7 +126,7 @@ export const Editor = ({ sources, name, initial }: Props) => {
           This draft is of the earlier definition, so saving it will be refused.
         </Notice>
       )}
-      <Form onSubmit={() => save.isPending || attempt(submit)}>
+      <Form onSubmit={() => attempt(submit)}>
         <div className="editor-main">
           <div className="editor-view">
             <Button onPress={({ target }) => focusUnreadable(target.closest("form")!) || switchView()}>
@@ -192,7 +192,9 @@ export const Editor = ({ sources, name, initial }: Props) => {
             <Button type="submit" variant="primary" isPending={save.isPending}>
               {isStored ? "Save" : "Create monitor"}
             </Button>
-            <Button onPress={() => attempt(setCopied)}>Copy YAML</Button>
+            <Button onPress={({ target }) => focusUnreadable(target.closest("form")!) || attempt(setCopied)}>
+              Copy YAML
+            </Button>
             {yaml !== null && !isRestored && discard}
           </div>
         </div>

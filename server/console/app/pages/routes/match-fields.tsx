@@ -49,6 +49,7 @@ const MonitorsField = ({ label, error, values, onChange }: IdsProps) => {
     <div ref={place} className="field">
       <MonitorPicker
         key={changes}
+        isAdding
         label={label}
         placeholder={values.length === 0 ? "Any monitor. Type to name one" : "Add another"}
         error={error}

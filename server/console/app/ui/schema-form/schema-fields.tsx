@@ -175,14 +175,21 @@ export const SchemaField = ({ schema, ...given }: ControlProps & { readonly sche
   if (shapes.length === 1 && mask === undefined) return <ShapeField {...props} shape={shape!} isSecret={isSecret} />
   const none = mask === undefined ? (props.isRequired ? "Choose…" : "Not set") : "Keep the stored secret"
   const hasControl = shape !== undefined && (shape.kind !== "scalar" || startOf(shape) === undefined)
+  const hasNone = mask !== undefined || isSettled(shapes[0])
+  // A blank value leaves its key out, which selects everything, whereas the form would show a list or a factory.
+  const isBlank = hasControl && value == null && (hasNone || index > 0)
+  const blank = {
+    path: (shape?.kind === "object" && shape.schema.required?.[0]) || "",
+    message: props.isRequired ? "Fill this in." : `Fill this in, or choose “${hasNone ? none : shapes[0]!.label}”.`,
+  }
   return (
     <Group {...props} problems={hasControl ? [] : props.problems}>
-      <div className="schema-union" data-shape={shape?.kind}>
+      <div className="schema-union" data-shape={shape?.kind} data-unreadable={isBlank || undefined}>
         <Select
           label={`${label}: form`}
           isLabelHidden
           options={[
-            ...(mask !== undefined || isSettled(shapes[0]) ? [{ value: "-1", label: none }] : []),
+            ...(hasNone ? [{ value: "-1", label: none }] : []),
             ...shapes.map((one, i) => ({ value: String(i), label: one.label })),
           ]}
           value={String(index)}
@@ -194,6 +201,7 @@ export const SchemaField = ({ schema, ...given }: ControlProps & { readonly sche
             {...props}
             isLabelHidden
             description={undefined}
+            problems={isBlank ? [blank] : props.problems}
             onChange={change}
             shape={shape}
             isSecret={isSecret}

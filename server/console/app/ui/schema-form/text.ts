@@ -53,7 +53,7 @@ export const numberError = (members: ReadonlyArray<JsonSchema>, value: unknown):
 export const linesOf = (text: string): ReadonlyArray<string> =>
   text.split("\n").flatMap((line) => {
     const words = line.split(/[\s,;]+/).filter((word) => word !== "")
-    return words.every(isHexOrAddress) ? words : [line]
+    return words.length > 0 && words.every(isHexOrAddress) ? words : [line]
   })
 
 /** Parses JSON, and turns an integer that would lose digits into text. Throws for text that is not JSON. */
