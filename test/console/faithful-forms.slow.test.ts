@@ -150,7 +150,7 @@ it("sends a webhook a signed digest without matches when asked, and shows the an
   await sees(page, /HTTP 200 from .*thanks/)
   assert.lengthOf(receiver.requests, 2)
   const { body, headers } = receiver.requests[1]!
-  assert.deepEqual(JSON.parse(body), { type: "digest", matches: [] })
+  assert.deepEqual(JSON.parse(String(body)), { type: "digest", matches: [] })
   assert.containsAllKeys(headers, ["webhook-signature", "blockwatcher-signature"])
   assert.strictEqual(headers["blockwatcher-context"], '{"matches":[]}')
 

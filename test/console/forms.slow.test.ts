@@ -389,7 +389,7 @@ describe("the console's networks and sinks", () => {
     }
     assert.strictEqual(await controls("/sinks", "read"), "")
     assert.strictEqual(await controls("/sinks/webhook", "read"), "Copy YAML")
-    assert.strictEqual(await controls("/sinks/webhook", "operate"), "Check, Pause, Copy YAML")
+    assert.strictEqual(await controls("/sinks/webhook", "operate"), "Check, Send a test, Pause, Copy YAML")
     assert.strictEqual(await controls("/networks/local", "read"), "Copy YAML, Pause the list")
     await heading(await app.open("/sinks/webhook/edit", "operate"), "Not allowed")
   })

@@ -18,7 +18,7 @@ const command = Effect.fnUntraced(function* (cwd: string, args: ReadonlyArray<st
 })
 
 describe("checkSink, testSink and test-sink", () => {
-  it.live("ask and post once, say what to do, and send nothing to a receiver of deposits", () =>
+  it.live("ask and post once, say what to do, and send no match to a receiver of deposits", () =>
     Effect.gen(function* () {
       const slack = yield* startChat(slackApp)
       const receiver = yield* startReceiver()
@@ -77,7 +77,7 @@ describe("checkSink, testSink and test-sink", () => {
       }
       assert.deepStrictEqual([slack.messages.length, slack.violations, slack.excess], [1, [], 0])
       assert.deepStrictEqual(
-        receiver.requests.map(({ body }) => body),
+        receiver.requests.map(({ body }) => String(body)),
         ['{"type":"digest","matches":[]}'],
       )
 
