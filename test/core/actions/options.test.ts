@@ -166,7 +166,7 @@ it("an action refuses a client that names no isolation level", () => {
     unchecked({ transaction: () => {}, query: () => {} }),
   ]
   for (const client of clients) {
-    const define = () => Action.make({ name: "withdraw", on: Asked, client, run: () => {} })
+    const define = () => Action.make({ name: "withdraw", on: Asked, client, run: async () => {} })
     assert.throws(define, /client.isolation.*is required.*"read committed".*"serializable"/s)
   }
 })

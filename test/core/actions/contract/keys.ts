@@ -41,7 +41,7 @@ export const keys = (test: Test): void => {
       yield* waitFor("the event is swept", Effect.andThen(clock.adjust(5_000), stored), (rows) => rows.length === 0)
       assert.strictEqual(yield* click(other), ids[0])
       const another = other.actions.emit(Deposited, { ...PAYOUT, amount: PAYOUT.amount + 1n }, { key: "request" })
-      assert.deepInclude(yield* Effect.flip(another), { _tag: "EmitRefused", earlier: ids[0] })
+      assert.deepInclude(yield* Effect.flip(another), { _tag: "EmitRefused", earlier: ids[0]! })
       assert.strictEqual(yield* countPayouts(one), 0)
     }))
 

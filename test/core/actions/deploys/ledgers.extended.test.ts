@@ -28,7 +28,9 @@ const setUp = Effect.fnUntraced(function* (database: (typeof DATABASES)[number])
   const storage = yield* openEmpty(database)
   const feed = new ScriptedFeed()
   const url = database === "SQLite" ? undefined : yield* newDatabase
-  const eventStore = url ? EventStore.postgres(url, entities) : EventStore.layerRuntime({ entities, prepare })
+  const eventStore: NonNullable<Options["eventStore"]> = url
+    ? EventStore.postgres(url, entities)
+    : EventStore.layerRuntime({ entities, prepare })
   const pool = yield* Effect.acquireRelease(
     Effect.sync(() => new Pool({ connectionString: url })),
     (opened) => wait(() => opened.end()),
@@ -40,7 +42,7 @@ const setUp = Effect.fnUntraced(function* (database: (typeof DATABASES)[number])
       if (client) await tx.query("insert into credits (id, amount) values ($1, $2)", [randomUUID(), amount])
       else em.create(Credit, { id: randomUUID(), amount })
     }
-  const ledger = (name: string, monitor = "all", more: object = {}): Action<never> =>
+  const ledger = (name: string, monitor = "all", more: object = {}): Action<unknown, never> =>
     Action.whileStanding({
       name,
       on: Match.of(monitor, Schema.Unknown),
@@ -49,7 +51,7 @@ const setUp = Effect.fnUntraced(function* (database: (typeof DATABASES)[number])
       revert: book("-1"),
       ...more,
     })
-  const start = Effect.fnUntraced(function* (actions: ReadonlyArray<Action<never>>, more: Options = {}) {
+  const start = Effect.fnUntraced(function* (actions: ReadonlyArray<Action<unknown, never>>, more: Options = {}) {
     const resources = { networks: NETWORKS, monitors: MONITORS }
     const runtime = yield* runOver(storage, {
       plugins: [scriptedSource(feed)],
@@ -62,7 +64,7 @@ const setUp = Effect.fnUntraced(function* (database: (typeof DATABASES)[number])
     const untilBalance = (expected: number) =>
       waitFor(
         `the balance is ${expected}`,
-        wait(() => connection.execute<Array<{ amount: string }>>("select amount from credits")),
+        wait((): Promise<Array<{ amount: string }>> => connection.execute("select amount from credits")),
         (rows) => rows.reduce((sum, { amount }) => sum + Number(amount), 0) === expected,
       )
     return { runtime, untilBalance }
