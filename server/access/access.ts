@@ -53,7 +53,8 @@ const UNAUTHENTICATED: Refusal = {
 
 const NOT_A_SUBSCRIBER: Refusal = {
   ...UNAUTHENTICATED,
-  message: "The token in the URL is wrong, or its scope is not subscribe. No other scope is accepted in a URL.",
+  message:
+    "The token in the URL is wrong or revoked, or its scope is not subscribe. No other scope is accepted in a URL.",
 }
 
 const UNAVAILABLE: Refusal = {

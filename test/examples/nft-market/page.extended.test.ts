@@ -37,5 +37,12 @@ it.live("the page shows the chain's sales as text, through a reorg, a kill and a
     market.mine({ token: 3, to: 9, sale: { price: 50, note: "" } })
     yield* untilEqualsChain
     expect(yield* wait(() => page.title())).toBe("Sales")
+
+    const wrongToken = (url: string) => url.replace("storefront-public-token", "revoked")
+    yield* wait(() =>
+      page.route(/subscribe_token/, (route) => route.continue({ url: wrongToken(route.request().url()) })),
+    )
+    yield* wait(() => page.reload())
+    yield* untilStatus("does not accept this page's token")
   }),
 )
