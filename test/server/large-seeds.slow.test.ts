@@ -195,6 +195,16 @@ describe("input above a limit", () => {
   )
 })
 
+it.live("a list may have 200,000 addresses in the heap of a small container", () =>
+  Effect.gen(function* () {
+    const folder = yield* temporaryFolder
+    yield* writeFiles(folder, { "lists/l.txt": many(200_000, (i) => `0x${digits(i)}`).join("\n") })
+    const args = ["--max-old-space-size=256", "--max-semi-space-size=4", BIN, "check"]
+    const check = yield* launchNode(args, { cwd: folder, env: { BLOCKWATCHER_SEEDS_DIR: folder } })
+    assert.strictEqual(yield* check.ended, 0, check.output.stderr)
+  }),
+)
+
 it.live("a map in YAML may have 10,000 keys, and a sequence more values", () =>
   Effect.gen(function* () {
     const names = many(10_000, (i) => `"0x${digits(i)}": n${i}`)

@@ -15,8 +15,8 @@ const HEAP_PER_VALUE = 140
 /** The part of the heap's limit that is taken by the runtime, and by the space for short-lived objects. */
 const RESERVED = 256 * MIB
 
-/** Lists up to this size are read with any heap. */
-const ALWAYS_ALLOWED = 16 * MIB
+/** The share of the limit that lists may always take. In a small container, the space for short-lived objects is small too. */
+const SMALLEST_SHARE = 1 / 3
 
 interface ListFile {
   readonly path: string
@@ -34,7 +34,8 @@ const countValues = (text: string): number => {
 /** The problem of lists that are too large for the heap together, at the largest of them. Null if they fit. */
 export const listHeapProblem = (lists: ReadonlyArray<ListFile>): Problem | null => {
   const needed = lists.reduce((sum, { text }) => sum + text.length + countValues(text) * HEAP_PER_VALUE, 0)
-  if (needed <= Math.max(getHeapStatistics().heap_size_limit - RESERVED, ALWAYS_ALLOWED)) return null
+  const limit = getHeapStatistics().heap_size_limit
+  if (needed <= Math.max(limit - RESERVED, limit * SMALLEST_SHARE)) return null
   const { path } = lists.reduce((a, b) => (b.text.length > a.text.length ? b : a))
   const what = lists.length === 1 ? "is" : "and the other lists are"
   const advice = `raise Node's --max-old-space-size to ${Math.ceil((needed + RESERVED) / MIB)} or more`
