@@ -22,13 +22,19 @@ interface Subscriber {
 
 const quoted = (id: string): string => JSON.stringify(shortened(id, 128))
 
-/** Why no new item can pass a filter, or null if one can. */
+/** What is wrong with the monitors that a subscriber is confined to, or null. One missing among several is a problem too. */
+const problemOfConfinement = (catalog: Catalog, { monitors }: Confinement): string | null => {
+  if (monitors.size === 0) return "the token lists no monitor"
+  const missing = [...monitors].filter((id) => !catalog.monitors.has(id))
+  if (missing.length === 0) return null
+  const ids = firstFew(missing, 5, quoted)
+  return missing.length === 1 ? `monitor ${ids} does not exist` : `monitors ${ids} do not exist`
+}
+
+/** Why a subscriber cannot get the items that its filter asks for, or null if it can. */
 const problemOf = (catalog: Catalog, { network, monitor, confinement }: Filter): string | null => {
   if (network !== undefined && !catalog.networks.has(network)) return `network ${quoted(network)} does not exist`
-  if (monitor === undefined) {
-    const isBlind = confinement !== undefined && !confinement.monitors.values().some((id) => catalog.monitors.has(id))
-    return isBlind ? "none of the monitors that you may read exists" : null
-  }
+  if (monitor === undefined) return confinement === undefined ? null : problemOfConfinement(catalog, confinement)
   const watched = catalog.monitors.get(monitor)?.stored.definition.network
   if (watched === undefined) return `monitor ${quoted(monitor)} does not exist`
   if (network === undefined || network === watched) return null
@@ -48,7 +54,7 @@ export const makeFilterWatch = Effect.fnUntraced(function* (catalog: Catalog, sy
     const before = subscriber.problem
     const problem = (subscriber.problem = problemOf(catalog, subscriber.filter))
     if (problem !== null && problem !== before) {
-      const message = `${problem}. The subscription stays open, but gets nothing new until that changes.`
+      const message = `${problem}. The subscription stays open, but lacks those items until that changes.`
       subscriber.listener.onWarning?.({ code: "NOT_FOUND", message })
       if (subscriber.filter.monitor !== undefined) subscriber.listener.onMissingMonitor?.(subscriber.filter.monitor)
     }

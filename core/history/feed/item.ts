@@ -69,7 +69,7 @@ export interface FeedRequest {
 /** The match that a retraction undid. */
 export type RetractedMatch = MatchView & Partial<Pick<MatchEmitted, "emissionCursor" | "late">>
 
-/** Why a subscription gets nothing new: the monitor or network that it names does not exist. */
+/** Why a subscription lacks items: a monitor or network that it or its token names does not exist. */
 export interface FeedWarning {
   readonly code: "NOT_FOUND"
   readonly message: string

@@ -3,10 +3,12 @@ import { assert, describe, it } from "@effect/vitest"
 import { Effect, Redacted } from "effect"
 import { getNamedType, type GraphQLNamedType, isAbstractType, isLeafType, isNonNullType, isObjectType } from "graphql"
 import { follow } from "../../../client/index.ts"
+import { restore } from "../../../core/storage/backup/restore.ts"
 import { StorageError } from "../../../core/storage/error.ts"
 import type { Caller } from "../../../server/access/caller.ts"
 import { schema } from "../../../server/graphql/schema.ts"
 import type { GraphqlServerOptions } from "../../../server/http.ts"
+import { backUp, onSqlite } from "../../core/storage/backup/databases.ts"
 import { launchBrowser } from "../../support/browser.ts"
 import { graphql, graphqlData, subscribe, webSocketClient } from "../../support/graphql.ts"
 import { listen } from "../../support/listen.ts"
@@ -52,7 +54,8 @@ const optionsOf = (feed: ScriptedFeed) => ({
 })
 
 const CALLERS: Readonly<Record<string, Caller>> = {
-  page: { name: "page", scope: "subscribe", monitors: ["sales", "listings", "later"] },
+  page: { name: "page", scope: "subscribe", monitors: ["sales", "listings"] },
+  early: { name: "early", scope: "subscribe", monitors: ["sales", "later"] },
   blind: { name: "blind", scope: "subscribe", monitors: ["later"] },
   admin: { name: "admin", scope: "admin" },
 }
@@ -62,8 +65,7 @@ const serveOn = (runtime: Runtime, options: Partial<GraphqlServerOptions> = {}) 
     Effect.provideContext(runtime),
   )
 
-const start = Effect.fnUntraced(function* (more: object = {}) {
-  const feed = new ScriptedFeed()
+const start = Effect.fnUntraced(function* (more: object = {}, feed = new ScriptedFeed()) {
   const runtime = yield* startRuntime({ ...optionsOf(feed), ...more })
   const pay = (...values: ReadonlyArray<number>) =>
     Effect.suspend(() => {
@@ -320,7 +322,7 @@ describe("a token with the scope subscribe", () => {
         return Effect.addFinalizer(() => wait(async () => client.dispose()))
       }
       yield* watch("blind", "")
-      yield* watch("page", '(monitor: "later")')
+      yield* watch("early", '(monitor: "later")')
       yield* waitUntil("both are warned", () => warnings.length === 2)
       assertDiscreet(warnings)
 
@@ -330,7 +332,7 @@ describe("a token with the scope subscribe", () => {
         Effect.map(({ faults }) => faults.filter(({ cause }: any) => cause === "subscription_unmatched")),
       )
       const [fault] = yield* waitFor("the admin's fault", unmatched, (faults) => faults.length > 0)
-      assert.notMatch(fault.text, /later|none of/)
+      assert.notMatch(fault.text, /later/)
 
       yield* resourcesOf(runtime).putMonitor(monitor("later", "hidden-chain"))
       yield* waitUntil(
@@ -338,6 +340,71 @@ describe("a token with the scope subscribe", () => {
         Effect.map(pay(2), () => matched.length >= 2),
       )
       assert.sameMembers([...new Set(matched)], ["later"])
+    }),
+  )
+
+  it.live("is warned of each of its monitors that is mistyped or deleted, and gets the matches of the others", () =>
+    Effect.gen(function* () {
+      const { url, pay, runtime } = yield* start()
+      yield* pay(1)
+      const changes = follow({ url, token: "early", after: "0" })
+      const stopped = yield* wait(() => changes.next().catch((error) => error.message))
+      yield* wait(() => changes.return())
+      assert.match(String(stopped), /monitor "later" does not exist/)
+
+      const warnings: Array<string> = []
+      const onWarning = ({ message }: { readonly message: string }) => warnings.push(message)
+      const followed = follow({ url, token: "page", after: "0", onWarning })
+      yield* Effect.addFinalizer(() => wait(() => followed.return()))
+      yield* wait(async () => [await followed.next(), await followed.next()])
+      assert.isEmpty(warnings)
+      const next = followed.next()
+      yield* resourcesOf(runtime).deleteMonitor("listings")
+      yield* waitUntil("it is warned", () => warnings.length > 0)
+      assert.match(warnings.join(), /^monitor "listings" does not exist/)
+      yield* pay(2)
+      assert.deepNestedInclude((yield* wait(() => next)).value, { "match.monitor": "sales" })
+    }),
+  )
+
+  it.live("crosses a restore with the resets of its own networks only", () =>
+    Effect.gen(function* () {
+      const path = yield* databaseFile
+      const feed = new ScriptedFeed()
+      const query = "subscription ($at: String) { feed(after: $at, checkpoints: false) { position } }"
+      /** Starts on the database, pays, and returns the position after the token's last item. */
+      const payAndStop = Effect.fnUntraced(function* (value: number) {
+        const { url, pay } = yield* start({ path }, feed)
+        yield* pay(value)
+        const newest = "{ matches(last: 1) { pageInfo { endCursor } } }"
+        return (yield* wait(() => graphqlData(url, newest, {}, bearer("page")))).matches.pageInfo.endCursor as string
+      }, Effect.scoped)
+      yield* payAndStop(1)
+      const backup = yield* backUp(onSqlite(path))
+      const at = yield* payAndStop(2)
+      yield* restore(onSqlite(path), backup, "new-generation")
+      feed.fork(1, "b", [])
+      const { url, pay } = yield* start({ path }, feed)
+      yield* pay(3)
+
+      const answer = yield* wait(() => firstEvent(url, "page", { query, variables: { at } }))
+      assert.deepStrictEqual(codesOf(answer), ["STALE_POSITION"])
+
+      const changes = follow({ url, token: "page", after: at })
+      yield* Effect.addFinalizer(() => wait(() => changes.return()))
+      const steps: Array<any> = []
+      while (steps.length < 4) steps.push((yield* wait(() => changes.next())).value)
+      assertDiscreet(steps)
+      const summary = steps.map(({ type, network, match }) =>
+        type === "reset" ? `reset ${network}` : `${type} ${match.monitor} in block ${match.cursor.primary}`,
+      )
+      assert.deepStrictEqual(summary.slice(0, 2), ["reset market", "reset shop"])
+      assert.sameMembers(summary.slice(2), ["apply listings in block 3", "apply sales in block 3"])
+
+      // The position after a reset has a mark for each network, which the token must get back.
+      const resumed = yield* wait(() => firstEvent(url, "page", { query, variables: { at: steps[1].position } }))
+      const decoded = Buffer.from(resumed.data.feed.position, "base64url").toString()
+      for (const network of ["market", "shop"]) assert.include(decoded, `"@${network} `)
     }),
   )
 
