@@ -49,18 +49,22 @@ export const queryThroughManager: DatabaseClient["query"] = (em, sql, values) =>
   return em.execute(sql.replaceAll(/\$\d+/g, "?"), inOrder)
 }
 
-const refuseStep = (name: string): never => {
-  throw new Error(
+const loans = new WeakMap<object, Loan>()
+
+/** The loan of a run's `tx`, if that is a manager of MikroORM. */
+export const loanOf = (tx: unknown): Loan | undefined => loans.get(tx as object)
+
+const refuseStep = (loan: Loan, name: string): never =>
+  loan.refuse(
     `em.${name} would leave the transaction of the action, which commits when it succeeds: use em.transactional`,
   )
-}
 
 /** Refuses a nested transaction that asks for a stricter level than the run has, because a savepoint ignores its level. */
-const requireLevel = async (em: EntityManager, wanted: string): Promise<void> => {
+const requireLevel = async (loan: Loan, em: EntityManager, wanted: string): Promise<void> => {
   const rows = await queryThroughManager(em, "select current_setting('transaction_isolation') as level", [])
   const { level } = rows[0] as { readonly level: Isolation }
   if (ISOLATION_LEVELS.indexOf(wanted as Isolation) <= ISOLATION_LEVELS.indexOf(level)) return
-  throw new Error(
+  loan.refuse(
     `em.transactional asks for ${wanted}, but the action's transaction is ${level}; give fromMikroOrm { isolation: "${wanted}" }`,
   )
 }
@@ -73,16 +77,12 @@ const checkLevels = (em: EntityManager): void => {
   checkingLevels.add(em)
   const own = Object.hasOwn(em, "transactional") ? em.transactional : undefined
   em.transactional = async (work, options) => {
-    const isNested = joinedTransaction(em) !== undefined && String(options?.propagation) !== "requires_new"
-    if (isNested && options?.isolationLevel !== undefined) await requireLevel(em, options.isolationLevel)
+    const loan = loanOf(joinedTransaction(em))
+    const isNested = loan !== undefined && String(options?.propagation) !== "requires_new"
+    if (isNested && options?.isolationLevel !== undefined) await requireLevel(loan, em, options.isolationLevel)
     return (own ?? Object.getPrototypeOf(em).transactional).call(em, work, options)
   }
 }
-
-const loans = new WeakMap<object, Loan>()
-
-/** The loan of a run's `tx`, if that is a manager of MikroORM. */
-export const loanOf = (tx: unknown): Loan | undefined => loans.get(tx as object)
 
 /** The first refusal of each run, by its `tx`. */
 const refusals = new WeakMap<EntityManager, StagingRefused>()
@@ -110,7 +110,7 @@ const lendManager = (tx: EntityManager): Loan => {
         if (typeof context[name] !== "function") return context[name]
         return (...args: Array<unknown>) => {
           if (!isLent) throw new Error(RUN_HAS_ENDED)
-          if (name === "commit" || name === "rollback") refuseStep(name)
+          if (name === "commit" || name === "rollback") refuseStep(loan, name)
           const result = context[name](...args)
           if (name === "savepoint") return { execute: () => result.execute().then(fence) }
           // `em.getKysely` hands out a copy with plugins.
@@ -125,7 +125,7 @@ const lendManager = (tx: EntityManager): Loan => {
   checkLevels(tx)
   tx.getEventManager().registerSubscriber({
     beforeTransactionStart: ({ em, transaction }) => {
-      if (transaction === undefined && joinedTransaction(em) !== undefined) refuseStep("begin")
+      if (transaction === undefined && joinedTransaction(em) !== undefined) refuseStep(loan, "begin")
       checkLevels(em)
     },
     // The program's subscribers may still write before the commit.

@@ -148,6 +148,31 @@ it.live("a service that asks for a stricter level than its run has fails, and na
   }),
 )
 
+it.live("a service that catches the refusal of its transaction fails the run, instead of losing its write", () =>
+  Effect.gen(function* () {
+    const { url, orm, em, client, texts } = yield* open
+    const write = () => em.insert(Note, { text: "credit" })
+    const services: Readonly<Record<string, () => Promise<unknown>>> = {
+      level: () => em.transactional(write, { isolationLevel: IsolationLevel.SERIALIZABLE }),
+      begin: () => em.begin().then(write),
+      rollback: () => write().then(() => em.rollback()),
+    }
+    const catching = Object.entries(services).map(([name, service]) =>
+      Action.make({ name, on: Noted, client, retry: { maxAttempts: 1 }, run: () => service().catch(() => {}) }),
+    )
+    const { actions } = yield* start({ ...storeAt(url), store: EventStore.layer(orm) }, catching)
+    yield* actions.emit(Noted, { text: "" })
+    const { deliveries } = yield* waitFor("all have ended", actions.list({}), (page) =>
+      page.deliveries.every(({ state }) => state === "succeeded" || state === "failed"),
+    )
+    assert.deepStrictEqual(
+      deliveries.map(({ state }) => state),
+      ["failed", "failed", "failed"],
+    )
+    assert.isEmpty(yield* texts)
+  }),
+)
+
 it.live("the pool gets back a connection that breaks in a transaction", () =>
   Effect.gen(function* () {
     const { em, client } = yield* open
