@@ -121,6 +121,20 @@ const stagedRunOf = (em: EntityManager | undefined) => {
   return run !== undefined && run.phase !== "writing" && em?.getContext(false) === run.em ? run : undefined
 }
 
+const COMMITS_ALONE =
+  "it would commit outside the run of its action, so each rerun would emit it again; use the action's emit, or pass the run's em or tx"
+
+/**
+ * Checks an event that the current run, if any, emits outside its transaction. Without a key it fails the run, because a rerun
+ * would emit a second payout. With a key it is only reported.
+ */
+const checkOutsideRun = ({ type, isKeyed }: NewEvent, through: string): Effect.Effect<void, EmitRefused> => {
+  const run = currentRun()
+  if (run?.phase !== "running" || isKeyed) return Effect.sync(() => run?.reports.outsideWrite(through))
+  run.forbidCommit(`the event "${type}" was refused: ${COMMITS_ALONE}`)
+  return Effect.fail(new EmitRefused({ type, reason: COMMITS_ALONE }))
+}
+
 const WITHOUT_EM = ". Without em, the event commits even if your writes roll back"
 
 /** Writes an event in the transaction of `em`. If `em` stands for an action's manager, the event commits with that run. */
@@ -144,7 +158,7 @@ const emitThroughManager = Effect.fnUntraced(function* (
     )
   if (!em.isInTransaction())
     return yield* refused(`its em is not in a transaction; emit within em.transactional, or omit em${WITHOUT_EM}`)
-  if (currentRun()?.phase === "running") currentRun()!.reports.outsideWrite("an emit in a transaction of its own")
+  if (currentRun()?.phase === "running") yield* checkOutsideRun(event, "an emit in a transaction of its own")
   return yield* Effect.tryPromise({
     try: () => write(sessionIn(em, written.database), [event], now),
     catch: (cause) => storeFailed(written.name, "emit an event", cause),
@@ -193,7 +207,7 @@ export const makeEmit = (written: Store, write: EventWriter, runner: Runner, key
       else if (client !== undefined || tx !== undefined) yield* emitThroughClient(written, emission, options)
       else if (em !== undefined) yield* emitThroughManager(written, emission, em)
       else {
-        currentRun()?.reports.outsideWrite("the runtime's emit, instead of the action's")
+        yield* checkOutsideRun(event, "the runtime's emit, instead of the action's")
         yield* emitAlone(written, emission)
       }
       yield* client === undefined && em === undefined ? runner.wake : runner.expectCommit

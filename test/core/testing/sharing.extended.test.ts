@@ -16,7 +16,8 @@ const broken = paying(() => Promise.reject(new Error("it is broken")))
 const Noticed = EventType.make({ name: "noticed", version: 1, schema: Schema.Null })
 
 /** Emits through the runtime, instead of through its own `emit`. */
-const emittingOutside = (app: () => StartedTest) => paying(async () => void (await app().actions.emit(Noticed, null)))
+const emittingOutside = (app: () => StartedTest) =>
+  paying(async () => void (await app().actions.emit(Noticed, null, { key: "once" })))
 
 let warnings: string
 beforeEach(() => {
