@@ -122,6 +122,8 @@ export function* describeRestore(restored: Restored): Iterable<string> {
   yield `  that gets no reset${takenOver === null ? "" : ", for the networks that read again"}. The server then sends again every alert that is firing.`
   yield "  Feed subscribers get the error STALE_POSITION when they resume. Those that use `follow` get a reset instead, and continue."
   yield '  Deliveries to actions that could repeat a provider call, such as a payout, are parked with the code "restored" until you retry or cancel them.'
+  yield "  Events that your program emitted after the backup are gone. If its tables went back too, enter again the withdrawals that"
+  yield "  your provider has paid since, or the balances are too high."
   if (restored.losesRecords)
     yield '  Your tables may have later credits. So without an event store of your own, all earlier deliveries to actions are parked with the code "records_lost".'
 }

@@ -40,6 +40,8 @@ const REMEDIES: Readonly<Record<string, string>> = {
   crashed: "Fix what ends the process, then retry",
   payload_unreadable: "Deploy a version that reads the payload, then retry",
   restored: "Ask the providers whether it ran after the backup, then retry or cancel",
+  returned: "Cancel if an earlier delivery has paid or still can, and retry only if none has",
+  records_lost: "Look in your tables whether it ran after the backup, and retry only if it did not",
 }
 
 const CALL_STATES = {
