@@ -1,4 +1,5 @@
 /* Decides when a call may be sent, and with which key. */
+import { restoredAt } from "../../storage/generation.ts"
 import { asUuid, nextKey, stableKey } from "../model/keys.ts"
 import type { Operation } from "../provider/operation.ts"
 import { NO_RESULT } from "../provider/outcome.ts"
@@ -51,19 +52,19 @@ export const nextStep = (
 }
 
 /** What the keys of the first handling of a delivery's event or payment derive from. */
-export const firstSeedOf = ({ claimed, payment, returnOf, run }: Job): string => {
-  const { action, event, origin, matchId, kind, payload, hasRowKey } = claimed
+export const firstSeedOf = ({ claimed, oldestName, payment, returnOf, run }: Job): string => {
+  const { event, origin, matchId, kind, payload, hasRowKey } = claimed
   if (hasRowKey) return run.key
-  if (matchId === null) return stableKey(origin ?? event, action, payload ?? "")
+  if (matchId === null) return stableKey(origin ?? event, oldestName, payload ?? "")
   // A restore gives a match another life, so only its id is stable.
-  return stableKey(kind === "retracted" ? event : (payment ?? returnOf ?? matchId), action, "")
+  return stableKey(kind === "retracted" ? event : (payment ?? returnOf ?? matchId), oldestName, "")
 }
 
 /** What the idempotency keys of a delivery's new calls derive from. One that has returned runs as a new event. */
 export const callSeedOf = (job: Job): string => {
-  const { action, event, payload, doubt, hasRowKey } = job.claimed
+  const { event, payload, doubt, hasRowKey } = job.claimed
   const hasReturned = doubt === "returned" || job.returnOf !== undefined
-  return hasReturned && !hasRowKey ? stableKey(event, action, payload ?? "") : firstSeedOf(job)
+  return hasReturned && !hasRowKey ? stableKey(event, job.oldestName, payload ?? "") : firstSeedOf(job)
 }
 
 /**
@@ -95,3 +96,10 @@ export const hasKeyExpired = (operation: Operation, { sentAt }: RecordedCall, no
   const lifeMs = keyLifeMs(operation)
   return now - sentAt >= lifeMs - Math.min(lifeMs * KEY_MARGIN.share, KEY_MARGIN.maxMs)
 }
+
+/**
+ * Whether the provider may know a call's first key from before the last restore, which has lost the record of that call. For
+ * example, a customer asks for the same withdrawal again, and it gets the key under which it was paid.
+ */
+export const mayKnowKeyFromBeforeRestore = (operation: Operation, generation: number, now: number): boolean =>
+  operation.repeat === "keyed" && generation > 0 && now < restoredAt(generation) + keyLifeMs(operation)

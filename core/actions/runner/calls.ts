@@ -34,7 +34,15 @@ import { outsideCaller } from "../staging/contexts.ts"
 import { recordCall, type RecordedCall } from "../store/calls.ts"
 import { holdRuns, Overtaken, type RunId } from "../store/records.ts"
 import type { Store } from "../store/store.ts"
-import { callSeedOf, hasKeyExpired, keyAfter, keyLifeMs, nextStep, type Request } from "./call-rules.ts"
+import {
+  callSeedOf,
+  hasKeyExpired,
+  keyAfter,
+  keyLifeMs,
+  mayKnowKeyFromBeforeRestore,
+  nextStep,
+  type Request,
+} from "./call-rules.ts"
 import type { Job } from "./job.ts"
 import { asFailed, blockedBy, isRetriedBy, mayContinueAfter, needsOperator, type OpenCall } from "./open-call.ts"
 import { diverged, RunStopped, unhandledRefusal, unknownOutcome, type RunVerdict } from "./verdict.ts"
@@ -81,6 +89,12 @@ const expiredKey = (call: RecordedCall, operation: Operation): RunVerdict => {
 const rejectedRepeat = (call: RecordedCall, cause: Cause.Cause<unknown>): RunVerdict =>
   unknownOutcome(call, `its repeat was rejected, perhaps as a duplicate: ${describeError(Cause.squash(cause))}`)
 
+const rejectedAfterRestore = (call: RecordedCall, cause: Cause.Cause<unknown>): RunVerdict =>
+  unknownOutcome(
+    call,
+    `it was rejected, perhaps as a duplicate of a call from before the restore: ${describeError(Cause.squash(cause))}`,
+  )
+
 const outdatedRecord = (call: RecordedCall): RunVerdict => {
   const content = call.state === "done" ? "result" : "refusal"
   const schema = call.state === "done" ? "output" : "refusal"
@@ -95,6 +109,7 @@ export class RunCalls {
   readonly calls: Readonly<Record<string, (input: unknown) => CallEffect>>
   readonly #store: Store
   readonly #job: Job
+  readonly #generation: number
   readonly #run: RunId
   readonly #operations: Operations
   /** The records of earlier runs, in the order of their places. */
@@ -108,9 +123,10 @@ export class RunCalls {
   #isFinished = false
 
   /** @param callStore the store that keeps the records of the calls */
-  constructor(callStore: Store, job: Job, operations: Operations) {
+  constructor(callStore: Store, job: Job, operations: Operations, generation: number) {
     const { run, calls: recorded } = job
     this.#job = job
+    this.#generation = generation
     this.#store = callStore
     this.#run = run
     this.#operations = operations
@@ -274,7 +290,8 @@ export class RunCalls {
       const isRepeat = earlier?.state === "intent"
       // A record without a key stands for the key of its row.
       const rowKey = callKey(this.#run.key, request.place)
-      const key = keyAfter(earlier, operation, earlier ? rowKey : callKey(callSeedOf(this.#job), request.place))
+      const firstKey = keyAfter(undefined, operation, callKey(callSeedOf(this.#job), request.place))
+      const key = earlier === undefined ? firstKey : keyAfter(earlier, operation, rowKey)
       const keys = keysToRecord(operation, key, rowKey)
       // The provider counts a key's age from its first request.
       const sentAt = isRepeat ? earlier.sentAt : yield* Clock.currentTimeMillis
@@ -286,6 +303,7 @@ export class RunCalls {
         ...keys,
         sentAt,
       }
+      const mayBeKnown = key === firstKey && mayKnowKeyFromBeforeRestore(operation, this.#generation, sentAt)
       const open: OpenCall = { operation, isRepeat, isSent: false, call: intent, cause: null }
 
       const traceparent = yield* currentTraceparent
@@ -293,7 +311,7 @@ export class RunCalls {
       const providerCall = callProvider(open, input, { key, headers })
       // Only the provider's part can be interrupted, so an answer that has arrived is always recorded.
       const answer = yield* Effect.uninterruptibleMask((restore) =>
-        this.#recordAround(open, handled, restore(providerCall)),
+        this.#recordAround(open, handled, restore(providerCall), mayBeKnown),
       )
 
       // An interrupt skips the rest. The call then stays open, even if its result was recorded meanwhile.
@@ -302,8 +320,12 @@ export class RunCalls {
     })
   }
 
-  /** Steps 3 and 4: records the intent, runs the provider's call, and records its outcome if that is known. */
-  #recordAround(open: OpenCall, handled: ReadonlyArray<RecordedCall>, providerCall: CallEffect) {
+  /**
+   * Steps 3 and 4: records the intent, runs the provider's call, and records its outcome if that is known.
+   *
+   * @param mayBeKnown whether the provider may know the key from a request whose record a restore has lost
+   */
+  #recordAround(open: OpenCall, handled: ReadonlyArray<RecordedCall>, providerCall: CallEffect, mayBeKnown: boolean) {
     return Effect.gen({ self: this }, function* () {
       const { operation, isRepeat, call: intent } = open
       this.#open = open
@@ -332,6 +354,9 @@ export class RunCalls {
 
       const outcome = yield* outcomeOf(open, answer)
       if (outcome === null) return answer
+      const isRefused = outcome.state === "refused" || outcome.state === "key_spent"
+      if (isRefused && mayBeKnown && operation.rejectsRepeats !== false && Exit.isFailure(answer))
+        return yield* this.#stop(rejectedAfterRestore(intent, answer.cause))
       open.call = { ...intent, ...outcome }
       yield* this.#record([open.call])
       return answer

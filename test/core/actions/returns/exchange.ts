@@ -31,6 +31,8 @@ export const Deposit = Match.of("all", Schema.Struct({ args: Schema.Struct({ val
 export const Owed = EventType.make({ name: "owed", version: 1, schema: Schema.Int })
 export const Reserved = EventType.make({ name: "reserved", version: 1, schema: Schema.Int })
 
+class Declined extends Schema.TaggedError<Declined>()("Declined", {}) {}
+
 export const amountOf = ({ payload }: any): number => Number(payload.args?.value ?? payload)
 
 /** A feed whose events are named after their amounts, so that each amount is one payment. */
@@ -124,6 +126,20 @@ export const makeExchange = Effect.fnUntraced(function* (name: "SQLite" | "Postg
     },
   })
 
+  const refunds: Array<number> = []
+  const payOnce = Provider.operation({
+    name: "payout",
+    repeat: "keyed",
+    input: Schema.Int,
+    output: Schema.Null,
+    refusal: Declined,
+    call: async (amount, { key }) => {
+      if (payments.has(key)) throw new Declined()
+      payments.set(key, amount)
+      return null
+    },
+  })
+
   const booking = (sign: number, then?: Then) => async (context: any) => {
     for (const event of context.events ?? [context.event]) {
       await books.add(context, sign * amountOf(event))
@@ -177,6 +193,7 @@ export const makeExchange = Effect.fnUntraced(function* (name: "SQLite" | "Postg
     ...books,
     feed,
     payments,
+    refunds,
     start,
     /** Runs the exchange until `count` deliveries rest. */
     runUntil: (count: number, lineup: Lineup) =>
@@ -185,8 +202,8 @@ export const makeExchange = Effect.fnUntraced(function* (name: "SQLite" | "Postg
     credit: (applied?: Then, reverted?: Then, options?: object) => (client: object) =>
       Action.whileStanding({
         ...client,
-        ...options,
         name: "credit",
+        ...options,
         on: Deposit,
         apply: booking(1, applied),
         revert: booking(-1, reverted),
@@ -194,6 +211,19 @@ export const makeExchange = Effect.fnUntraced(function* (name: "SQLite" | "Postg
     /** An action that only writes. */
     book: (name: string, on: EventType<string, number>, sign: number, then?: Then) => (client: object) =>
       Action.async({ ...client, name, on, run: booking(sign, then) }),
+    /** An action that calls a bank which rejects a used key, and refunds the customer if that bank refuses. */
+    payOrRefund: (on: EventType<string, number>) => () =>
+      Action.async({
+        name: "pay",
+        on,
+        calls: { payOnce },
+        run: async ({ calls, event }: any) => {
+          await calls.payOnce(amountOf(event)).catch((error: unknown) => {
+            if (!(error instanceof Declined)) throw error
+            refunds.push(amountOf(event))
+          })
+        },
+      }),
     /** The action that calls the bank. */
     pay: (on: any) => () =>
       Action.async({

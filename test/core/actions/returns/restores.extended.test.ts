@@ -30,6 +30,35 @@ describeEachDatabase("a restore on %s", (name) => {
     })
   }
 
+  test("keeps a payout's key if its ledger has been renamed", function* (exchange) {
+    const { feed, start, credit, pay, runUntil, backUpAll } = exchange
+    feed.append([transfer(1)])
+    yield* runUntil(2, [credit(emitOwed), pay(Owed)])
+    const restoreAll = yield* backUpAll
+    feed.append([transfer(100)])
+    yield* Effect.andThen(runUntil(4, [credit(emitOwed), pay(Owed)]), restoreAll)
+    const { settled, retry } = yield* start([
+      credit(emitOwed, undefined, { name: "ledger", formerly: ["credit"] }),
+      pay(Owed),
+    ])
+    yield* settled(4)
+    assert.deepEqual(yield* retry, { balance: 101, paid: [1, 100], parked: [] })
+  })
+
+  test("does not refund a paid withdrawal that is requested again, and that the bank rejects", function* (exchange) {
+    const { start, payOrRefund, runUntil, backUpAll, refunds } = exchange
+    const withdraw = Effect.fnUntraced(function* () {
+      const { actions, settled } = yield* start([payOrRefund(Owed)])
+      yield* actions.emit(Owed, 700, { key: "request" })
+      return yield* settled(1)
+    }, Effect.scoped)
+    yield* runUntil(0, [payOrRefund(Owed)])
+    const restoreAll = yield* backUpAll
+    yield* Effect.andThen(withdraw(), restoreAll)
+    assert.deepInclude(yield* withdraw(), { paid: [700], parked: ["pay outcome_unknown"] })
+    assert.isEmpty(refunds)
+  })
+
   test("parks the call of an Action.make on a monitor with its old key", function* (exchange) {
     const { feed, start, pay, runUntil, backUpAll, payments } = exchange
     feed.append([transfer(1)])
