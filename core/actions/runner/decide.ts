@@ -64,7 +64,7 @@ export const decide = Effect.fnUntraced(function* (
   if (Result.isFailure(payload)) return { kind: "park", code: "payload_unreadable", ...payload.failure }
   const first = eventOf(subscription, source, payload.success)
   const generation = running.generation()
-  const doubted = withDoubts(job, action, first.type, generation)
+  const doubted = withDoubts(job, action, first.type, generation, running)
   const asRepeat = yield* checkRepeat(doubted, action, generation, running)
   if (asRepeat !== undefined) return asRepeat
   const unused = [first]

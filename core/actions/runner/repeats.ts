@@ -8,6 +8,7 @@
  * | a repair has run `apply` or `revert` | what that emits | `restored` |
  * | a restore has started a generation | the calls of earlier events, and of all that follows from them | `restored` |
  * | that restore has not taken the program's tables back | every earlier event | `records_lost` |
+ * | an operator has retried such an event | what that emits | `restored` |
  *
  * A run passes its doubt on in the column `doubt` of the events that it emits. It also gives those without a key an
  * `origin`, which is the same in each repeat of the run. Idempotency keys derive from that, so the provider knows them.
@@ -51,14 +52,23 @@ const isFromBefore = ({ store, claimed }: Job, generation: number): boolean =>
 const mayBeRestored = (job: Job, generation: number): boolean =>
   job.claimed.doubt === "restored" || isFromBefore(job, generation)
 
+/**
+ * Whether the program's tables may have a delivery's writes, although no record says so. An event store of the program
+ * has its records in the program's database, where a restore leaves them alone.
+ */
+const mayHaveLostRecord = (job: Job, { written, recordsLostIn }: Running): boolean =>
+  written.name === RUNTIME && isFromBefore(job, recordsLostIn)
+
 /** Adds to a delivery what its run may repeat. `type` is that of the event which the action gets. */
-export const withDoubts = (job: Job, action: Action, type: string, generation: number): Job => {
+export const withDoubts = (job: Job, action: Action, type: string, generation: number, running: Running): Job => {
   const { claimed } = job
   // A rewind cannot retract a match that is pruned, but gives it a later life. Only a ledger still knows that it has it.
   const isReadAgain = !action.standing && (claimed.life ?? 0) > generation + 1
   const ofMatch = job.returnOf ?? (isReadAgain ? claimed.matchId! : undefined)
   const returnOf = type === "match" ? ofMatch : undefined
-  const keyed = unwrap(claimed).parksEvents ? "repaired" : mayBeRestored(job, generation) ? "restored" : undefined
+  // In both cases the tables may have what followed from an earlier run, so even an action that only writes must wait.
+  const isRepair = unwrap(claimed).parksEvents || mayHaveLostRecord(job, running)
+  const keyed = isRepair ? "repaired" : mayBeRestored(job, generation) ? "restored" : undefined
   if (ofMatch === undefined && keyed === undefined) return job
   const doubts: Doubts = { keyed, unkeyed: returnOf === undefined ? keyed : "returned" }
   return { ...job, returnOf, doubts }
@@ -89,30 +99,30 @@ const reasonOf = (code: RepeatCode, job: Job, action: Action): string => {
   const id = shownId(job.store.name, claimed.pk)
   const [retry, cancel] = ["retry", "cancel"].map((command) => `\`blockwatcher actions ${command} ${id}\``)
   const many = `To retry or cancel all of them, replace the id with \`--action ${claimed.action} --state parked --code ${code} --first 10000\``
+  // A repair can apply a payment that has returned, and a payment can return after a restore. So both codes ask the same.
+  const question =
+    `${askProvider(job, action)} Also look in your tables, and at the earlier deliveries in \`blockwatcher actions list --json\`. ` +
+    `If its work has not been done and no earlier delivery can still do it, or if revert has undone it, run ${retry}. ` +
+    `Otherwise, even after a refund, run ${cancel}, and enter in your tables any payout that no delivery will book.`
   switch (code) {
     case "returned":
-      return (
-        `its payment has returned after a reorg or rewind, so it may repeat an earlier delivery. ${askProvider(job, action)} ` +
-        "`blockwatcher actions list --json` shows earlier deliveries, with their payloads and the keys that they sent. " +
-        `If one was carried out or can still run, and revert has not undone it, run ${cancel}. ` +
-        `Otherwise run ${retry}, which runs it as a new event. ${many}`
-      )
+      return `its payment has returned after a reorg or rewind, and a retry runs it as a new event. ${question} ${many}`
     case "restored":
-      return (
-        `it may have run before a restore or repair, and the records of that run are lost. ${askProvider(job, action)} ` +
-        `If it was paid, run ${cancel}, and enter in your tables what they lack of that payout. ` +
-        `Otherwise run ${retry}. ${many}`
-      )
+      return `it may have run before a restore or repair. ${question} ${many}`
     case "records_lost": {
       const skip = action.standing
         ? `\`blockwatcher actions repair ${action.name} ${claimed.matchId} --by-hand\``
         : cancel
+      const ifOvertaken = action.standing
+        ? "If it stays parked after the repair, a reorg or rewind has overtaken it. Then see that your tables have the payment " +
+          `once if it is on the chain, and otherwise not at all, and run ${cancel}. `
+        : ""
       return (
         "a restore has lost the records of runs, and your tables may still have what this delivery writes. " +
         "Look in them for the payment or request in its payload, which `blockwatcher actions list --state parked` shows. " +
         (makesChangingCalls(action) ? `${askProvider(job, action)} ` : "") +
         `If it was ${makesChangingCalls(action) ? "booked or paid" : "booked"}, run ${skip}, and finish yourself what it has left open, such as a payout. ` +
-        `Otherwise, or if the action skips what it has already written, run ${retry}. ${many}`
+        `Otherwise, or if the action skips what it has already written, run ${retry}. ${ifOvertaken}${many}`
       )
     }
   }
@@ -123,8 +133,9 @@ export const checkRepeat = Effect.fnUntraced(function* (
   job: Job,
   action: Action,
   generation: number,
-  { written, registry, recordsLostIn, hasChangingCalls }: Running,
+  running: Running,
 ): Effect.fn.Return<JobResult | undefined, StoreFailed> {
+  const { registry, hasChangingCalls } = running
   const { doubt, doubtedIn } = job.claimed
   if (doubtedIn === generation) return undefined
   const parked = (code: RepeatCode): JobResult => ({
@@ -133,8 +144,7 @@ export const checkRepeat = Effect.fnUntraced(function* (
     reason: reasonOf(code, job, action),
     generation,
   })
-  // An event store of the program has its records in the program's database, where a restore leaves them alone.
-  if (written.name === RUNTIME && isFromBefore(job, recordsLostIn)) return parked("records_lost")
+  if (mayHaveLostRecord(job, running)) return parked("records_lost")
   if (doubtedIn === null) {
     if (doubt === "repaired") return parked("restored")
     // A call that 0.12.0 has begun must be finished under its key.

@@ -136,4 +136,39 @@ describeEachDatabase("a restore on %s", (name) => {
     feed.append([{ ...transfer(7), time: Date.now() + 1 }])
     assert.deepEqual(yield* settled(8), { balance: 128, paid: [1, 7, 20, 100], parked: [] })
   })
+
+  test("without the records parks an earlier deposit that a reorg moves to a later block", function* (exchange) {
+    const { feed, start, credit, runUntil, database, loseRecords } = exchange
+    feed.append([transfer(1)])
+    yield* runUntil(1, [credit()])
+    const file = yield* backUp(database())
+    feed.append([transfer(100)])
+    yield* Effect.andThen(runUntil(2, [credit()]), loseRecords)
+    yield* restore(database(), file, "auto")
+    const { settled, parked } = yield* start([credit()])
+    yield* settled(2)
+    feed.fork(2, "moved", [], [{ ...transfer(100), time: Date.now() + 1 }])
+    assert.deepEqual(yield* settled(4), { balance: 101, paid: [], parked: Array(2).fill("credit records_lost") })
+    // No repair can record the first match, which is retracted.
+    const [overtaken] = yield* parked
+    assert.match(overtaken!.reason!, new RegExp(`stays parked.*actions cancel ${overtaken!.id}`))
+  })
+
+  test("without the records parks what a retried credit emits, which may be debited already", function* (exchange) {
+    const { feed, start, credit, book, pay, runUntil, database, loseRecords } = exchange
+    const lineup = [credit(emitOwed), book("reserve", Owed, -1, emitReserved), pay(Reserved)]
+    feed.append([transfer(1)])
+    yield* runUntil(3, lineup)
+    const file = yield* backUp(database())
+    feed.append([transfer(100)])
+    yield* runUntil(6, lineup)
+    feed.fork(2, "dropped", [], [])
+    yield* Effect.andThen(runUntil(7, lineup), loseRecords)
+    feed.append([transfer(100)])
+    yield* restore(database(), file, "auto")
+    const { settled, retry, cancel } = yield* start(lineup)
+    assert.deepEqual(yield* settled(4), { balance: -100, paid: [1, 100], parked: ["credit records_lost"] })
+    assert.deepEqual(yield* retry, { balance: 0, paid: [1, 100], parked: ["reserve restored"] })
+    assert.deepEqual(yield* cancel, { balance: 0, paid: [1, 100], parked: [] })
+  })
 })
