@@ -9,7 +9,7 @@ export class Instance {
   readonly runtime: ManagedRuntime.ManagedRuntime<RuntimeServices, unknown>
   readonly #log: Scene["log"]
 
-  constructor({ log }: Scene, layerOf: (pid: number) => Layer.Layer<RuntimeServices, unknown>) {
+  constructor({ log }: Pick<Scene, "log">, layerOf: (pid: number) => Layer.Layer<RuntimeServices, unknown>) {
     this.#log = log
     this.runtime = ManagedRuntime.make(layerOf(this.process.pid))
   }

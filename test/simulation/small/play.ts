@@ -10,6 +10,7 @@
  * Customers also repeat requests, and the bank may reject repeated calls. Half of the exchanges use batches (../batches.ts).
  *
  * Every fourth seed then plays changes of two ledgers' lists (lists/play.ts). On PostgreSQL, every seed plays only those.
+ * Another fourth plays deposits that trigger payouts without a key (payouts/play.ts).
  */
 import { Effect } from "effect"
 import { Resources } from "../../../core/index.ts"
@@ -27,6 +28,7 @@ import { Layout } from "./layout.ts"
 import { playLists } from "./lists/play.ts"
 import { backfillUnsent, drawWaits, LONGEST_WAIT, makeOperatorSteps, totalOf } from "./operator-steps.ts"
 import { Oracle } from "./oracle.ts"
+import { playPayouts } from "./payouts/play.ts"
 import { makeProcessSteps } from "./process-steps.ts"
 import { heal, type Ledger, type Scene, STEP_MS, type Steps } from "./scene.ts"
 import { Server } from "./server.ts"
@@ -180,5 +182,6 @@ export const playSmall = (
     const ledger: Ledger = yield* LEDGERS[seed % LEDGERS.length]!(scene)
     yield* Effect.promise(() => play(seed, scene, ledger))
     if (seed % 4 === 0) yield* lists
+    if (seed % 4 === 2) yield* playPayouts({ randomFor, log, reach, report }, startChain)
     return violations
   }).pipe(Effect.scoped, Effect.runPromise)

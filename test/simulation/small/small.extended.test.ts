@@ -17,6 +17,24 @@ const DEPLOYS = [
   "services: retire what another service runs",
 ]
 
+const PAYOUTS = [
+  "a seed without trouble",
+  "a repair that credits",
+  "a restore with the tables",
+  "a restore without the tables",
+  "a restore beside an event store",
+  "a new generation that is refused",
+  "a rejected repeat of a paid call",
+  "the bank forgets its keys",
+  "the bank knows the key in a reason",
+  "outcome_unknown, and the bank has paid",
+  "outcome_unknown, and the bank has not paid",
+  "records_lost, and the operator runs repair",
+  ...["returned", "restored", "records_lost"].flatMap((code) =>
+    ["retry", "cancel"].map((command) => `${code}, and the operator runs ${command}`),
+  ),
+]
+
 /** The situations that some seed must reach. */
 const REACHED = [
   ...DEPLOYS,
@@ -48,6 +66,7 @@ const REACHED = [
   "lists: a move by one seed",
   "lists: a node that comes back behind",
   "lists: a fork",
+  ...PAYOUTS.map((name) => `payouts: ${name}`),
 ]
 
 it(

@@ -17,6 +17,9 @@ const ERRORS = [
   rpcError(-1, "Block not available (pruned data)"),
 ]
 
+/** By how many blocks Bitcoin's median time trails. */
+export const MEDIAN_BLOCKS = 6
+
 type Lie = readonly [method: string, says: string, answer: (honest: string) => Reply]
 
 export const startChain: StartChain = Effect.fnUntraced(function* (random, count) {

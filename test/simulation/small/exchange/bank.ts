@@ -1,6 +1,6 @@
 /*
  * A bank that fails. Its routes `/first` and `/second` treat idempotency keys as Stripe does, `/strict` rejects a key
- * that it knows, `/wire` ignores keys, and `/quote` and `/closed` change nothing.
+ * that it knows, `/wire` ignores keys, and `/quote` and `/closed` change nothing. After a while, it forgets each key.
  */
 import { text } from "node:stream/consumers"
 import { Effect } from "effect"
@@ -8,7 +8,7 @@ import { listen } from "../../../support/listen.ts"
 import { sleep } from "../../world/scheduler.ts"
 import type { Scene } from "../scene.ts"
 
-/** How long the bank remembers a key. */
+/** How long the exchange's bank remembers a key. */
 export const KEY_LASTS_MS = 600_000
 
 /** The longest that the bank works on a request. The actions give up before. */
@@ -44,14 +44,17 @@ interface Answer {
 
 /** `onPayment` is called before each payment is added to `payments`. */
 export const startBank = Effect.fnUntraced(function* (
-  { randomFor, log, reach, report }: Scene,
-  demandsUuids: boolean,
+  { randomFor, log, reach, report }: Pick<Scene, "randomFor" | "log" | "reach" | "report">,
+  { demandsUuids, keyLastsMs }: { readonly demandsUuids: boolean; readonly keyLastsMs: number },
   onPayment: (order: Order) => void,
 ) {
   const random = randomFor("bank")
   const keys = new Map<string, { readonly since: number; readonly request: string; answer: Answer }>()
   const bank = {
     payments: [] as Array<Order & { readonly key: string; readonly receipt: number }>,
+    /** The payouts of the requests that it has declined, and of those that it has left without a clear answer. */
+    declined: new Set<string>(),
+    unanswered: new Set<string>(),
     failingShare: 0,
     /** How many requests it is working on. */
     inProgress: 0,
@@ -62,7 +65,10 @@ export const startBank = Effect.fnUntraced(function* (
     await sleep(random.between(1, mishap === "slow" ? LONGEST_DELAY_MS : 20))
     bank.inProgress--
     if (mishap === "stored failure") return { status: KEY_SPENT }
-    if (random.chance(0.25)) return { status: 402, body: { error: "declined", details: [order.amount, null] } }
+    if (random.chance(0.25)) {
+      bank.declined.add(order.payout)
+      return { status: 402, body: { error: "declined", details: [order.amount, null] } }
+    }
     const receipt = bank.payments.length + 1
     if (demandsUuids && receipt === 1) reach("a bank that demands UUIDs")
     onPayment(order)
@@ -75,12 +81,13 @@ export const startBank = Effect.fnUntraced(function* (
     if (route === "/closed") return { status: 402 }
     if (demandsUuids && !UUID_4.test(key)) report(`the key ${key} is no UUID of version 4`)
     if (route === "/wire") return pay(key, JSON.parse(request), mishap)
+    if (Date.now() - (keys.get(route + key)?.since ?? Infinity) >= keyLastsMs) keys.delete(route + key)
     const known = keys.get(route + key)
     if (known !== undefined && route === "/strict") {
       reach(`a rejected repeat of ${known.answer.status === 200 ? "a paid" : "an unpaid"} call`)
       return { status: 400, body: { error: "duplicate" } }
     }
-    if (known !== undefined && Date.now() - known.since < KEY_LASTS_MS)
+    if (known !== undefined)
       return known.request === request ? known.answer : { status: 400, body: { error: "the key has other arguments" } }
     const entry = { since: Date.now(), request, answer: { status: 409 } }
     keys.set(route + key, entry)
@@ -103,10 +110,15 @@ export const startBank = Effect.fnUntraced(function* (
     if (body === null) return
     const key = String(request.headers["idempotency-key"] ?? "none")
     const mishap = random.chance(bank.failingShare) ? random.pick(MISHAPS) : null
+    if (mishap !== null && mishap !== "rate limit") bank.unanswered.add(JSON.parse(body).payout)
     const answer = await answerWith(mishap, () => handle(request.url!, key, body, mishap))
     log(`the bank: ${request.url} ${body}, key ${key.slice(0, 6)}: ${mishap ?? "answers"} ${answer?.status ?? ""}`)
     if (answer === null) response.destroy()
     else response.writeHead(answer.status).end(JSON.stringify(answer.body))
   })
-  return Object.assign(bank, { url })
+  /** Takes an order at the counter, where no answer is lost. Returns whether it is paid. */
+  const payByHand = async (order: Order) => (await pay("none", order, null)).status === 200
+  return Object.assign(bank, { url, payByHand })
 })
+
+export type Bank = Effect.Success<ReturnType<typeof startBank>>

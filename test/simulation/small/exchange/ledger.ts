@@ -21,7 +21,7 @@ import {
   noticeDifferences,
   payoutDifferences,
 } from "./audit.ts"
-import { startBank } from "./bank.ts"
+import { type Bank, KEY_LASTS_MS, startBank } from "./bank.ts"
 import { ENTITIES, readBooks, TABLES } from "./books.ts"
 import { asksForIntent, cleanUpAfterDeploy, describeFault } from "./clean-up.ts"
 import { makeCustomers } from "./customers.ts"
@@ -66,7 +66,7 @@ export const startExchange = Effect.fnUntraced(function* (scene: Scene) {
   /** The faults of the last review that asked what the team intends, or told of missed matches. */
   let faultsToMend: ReadonlyArray<Fault> = []
 
-  const bank: Effect.Success<ReturnType<typeof startBank>> = yield* startBank(scene, demandsUuids, (order) => {
+  const bank: Bank = yield* startBank(scene, { demandsUuids, keyLastsMs: KEY_LASTS_MS }, (order) => {
     log(`the bank pays ${order.payout}`)
     const fault = faultOfPayment(order, requests.get(order.payout), bank.payments, readBooks(path))
     if (fault !== null) report(fault)

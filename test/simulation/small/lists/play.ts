@@ -11,6 +11,7 @@ import { Seeds } from "../../../../core/services/seeds.ts"
 import { listen } from "../../../support/listen.ts"
 import type { Postgres } from "../../../support/postgres.ts"
 import { temporaryDatabase } from "../../database.ts"
+import { MEDIAN_BLOCKS } from "../chains/bitcoin.ts"
 import type { Snapshot, StartChain, Transfer } from "../chains/chain.ts"
 import { type Scene, STEP_MS } from "../scene.ts"
 import { type ListId, ListOracle, LISTS, type Moment } from "./oracle.ts"
@@ -26,9 +27,6 @@ const HEAD_WAIT_MS = 5000
 
 /** How much later than a change a block may be mined, and still pass for older by its time. */
 const SKEW_MS = 2000
-
-/** By how many blocks Bitcoin's median time trails. */
-const MEDIAN_BLOCKS = 6
 
 const PATIENCE_MS = 120_000
 
