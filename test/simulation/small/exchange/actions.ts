@@ -252,15 +252,13 @@ export const actionsOf = (Action: ActionConstructors, options: ExchangeOptions) 
         onPayoutRun(event)
         const { way, payout: id, amount } = event.payload
         const { em } = (yield* EventStore).orm
-        yield* Effect.tryPromise(() =>
-          em.transactional(async () => {
-            const requested = { id, amount, tenant: tenant ?? "none", history: "requested" }
-            const payout = (await em.findOne(Payout, id)) ?? em.create(Payout, requested)
-            payout.history += " debited"
-            await addToBalance(em, -amount)
-            await em.flush()
-          }),
-        )
+        yield* Effect.tryPromise(async () => {
+          const requested = { id, amount, tenant: tenant ?? "none", history: "requested" }
+          const payout = (await em.findOne(Payout, id)) ?? em.create(Payout, requested)
+          payout.history += " debited"
+          await addToBalance(em, -amount)
+          await em.flush()
+        })
         yield* (yield* Actions).emit(DEBITED[way], { payout: id, amount }, { em })
         yield* Effect.tryPromise(stumble)
       }),
