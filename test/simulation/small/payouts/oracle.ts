@@ -4,7 +4,13 @@ import { type Line, Page } from "./books.ts"
 import { orderOf } from "./program.ts"
 
 /** What may have happened to a deposit. Without any of these, nothing of it may be parked. */
-export type Cause = "reorg or rewind" | "repair" | "restore" | "restore without the tables" | "lost answer"
+export type Cause =
+  | "reorg or rewind"
+  | "repair"
+  | "restore"
+  | "restore without the tables"
+  | "lost answer"
+  | "mined within a day of a restore"
 
 const RESTORES = ["restore", "restore without the tables"] as const
 
@@ -59,6 +65,10 @@ export class PayoutOracle {
   faultOfParking(amount: number, code: string, { payout }: Page): string | null {
     const causes = new Set(this.#causes.get(amount))
     if (this.#bank.unanswered.has(orderOf(amount).payout)) causes.add("lost answer")
+    // While the bank knows keys from before a restore, its refusal may only reject a repeat.
+    const isDoubtedRefusal =
+      causes.has("mined within a day of a restore") && this.#bank.declined.has(orderOf(amount).payout)
+    if (isDoubtedRefusal) causes.add("lost answer")
     if (!CAUSES[code]?.some((cause) => causes.has(cause))) return `needless: ${amount} is parked as ${code}`
     // The other codes, and any code in a backup, say that the payout may already be settled.
     const mustBeOpen = code === "outcome_unknown" && !RESTORES.some((cause) => causes.has(cause))

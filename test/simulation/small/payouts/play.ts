@@ -54,6 +54,7 @@ class Play {
   #backup: Backup | null = null
   #backups = 0
   #isCreditBroken = false
+  #restoredAt = -Infinity
   /** The restores that have started a generation, each with the last block that may pass for older. */
   readonly #restores: Array<{ readonly cause: Cause; readonly lastBlock: number }> = []
 
@@ -132,6 +133,7 @@ class Play {
     const transfers = Array.from({ length: count }, () => {
       const amount = this.#oracle.deposits.length + 1
       this.#oracle.noteDeposit(amount)
+      if (Date.now() < this.#restoredAt + DAY_MS) this.#oracle.note("mined within a day of a restore", [amount])
       return { customer: 0, amount }
     })
     this.#addBlock([...transfers, ...(this.#setup.random.chance(0.5) ? this.#dropped.splice(0) : [])])
@@ -241,6 +243,7 @@ class Play {
       const onChain = amountsIn(chain.blocks())
       const cause = way === "without the tables" ? "restore without the tables" : "restore"
       this.#oracle.note(cause, deposits)
+      this.#restoredAt = Date.now()
       this.#restores.push({ cause, lastBlock: this.#head + (chain.plugin.name === "bitcoin-rpc" ? MEDIAN_BLOCKS : 0) })
       this.#oracle.noteForgotten(deposits.filter((amount) => !onChain.includes(amount)))
       this.#dropped.length = 0
