@@ -35,7 +35,7 @@ export const credit = Action.make({
       account.balance += amount
       const entry = `${matchId}-${deposit.life}${state.canonical ? "" : "-r"}`
       em.create(Entry, { id: entry, customer, amount })
-      // These events have no key, because a deposit that returns after its reversal must be booked again.
-      yield* emit(state.canonical ? DepositCredited : DepositReversed, { entry, customer, amount })
+      // A deposit that returns after its reversal has a new entry, and so is booked again. Without a key, that would be parked.
+      yield* emit(state.canonical ? DepositCredited : DepositReversed, { entry, customer, amount }, { key: entry })
     }),
 })
