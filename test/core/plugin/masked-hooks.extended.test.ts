@@ -54,6 +54,7 @@ const SINK = {
   refresh: FAILURES,
   closeIncident: FAILURES,
   check: FAILURES,
+  sendTest: FAILURES,
   reset: FAILURES,
   refreshMatchesMs: null,
   incidentsAt: null,

@@ -28,9 +28,7 @@ const setUp = Effect.fnUntraced(function* (database: (typeof DATABASES)[number])
   const storage = yield* openEmpty(database)
   const feed = new ScriptedFeed()
   const url = database === "SQLite" ? undefined : yield* newDatabase
-  const eventStore: NonNullable<Options["eventStore"]> = url
-    ? EventStore.postgres(url, entities)
-    : EventStore.layerRuntime({ entities, prepare })
+  const eventStore = url ? EventStore.postgres(url, entities) : EventStore.layerRuntime({ entities, prepare })
   const pool = yield* Effect.acquireRelease(
     Effect.sync(() => new Pool({ connectionString: url })),
     (opened) => wait(() => opened.end()),
@@ -55,7 +53,7 @@ const setUp = Effect.fnUntraced(function* (database: (typeof DATABASES)[number])
     const resources = { networks: NETWORKS, monitors: MONITORS }
     const runtime = yield* runOver(storage, {
       plugins: [scriptedSource(feed)],
-      eventStore,
+      eventStore: eventStore as never,
       actions,
       resources,
       ...more,
