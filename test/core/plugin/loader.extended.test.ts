@@ -196,7 +196,7 @@ import { Egress } from "blockwatcher/plugin"
           ...installed("effect", { "index.js": `export const Effect = "Effect 3"` }),
           ...installed("@sdk/prices", { "index.js": `export { Effect } from "effect"; export * from "viem"` }),
           ...installed("@sdk/prices/node_modules/viem", { "index.js": `export const isAddress = "viem 1"` }),
-          ...installed("old-sdk", { "index.js": `exports.required = require("effect").Effect` }, "commonjs"),
+          ...installed("@sdk/old", { "index.js": `exports.required = require("effect").Effect` }, "commonjs"),
           ...installed("lacks-viem", { "index.js": `export { isHex } from "viem"` }),
           ...installed("a-plugin", {
             "index.js": sink("installed", `import { helper } from "./helper.js"`).replace(
@@ -209,7 +209,7 @@ import { Egress } from "blockwatcher/plugin"
         "installed.js": `export { default } from "a-plugin"`,
         "own.js": sink(
           "own",
-          `import * as prices from "@sdk/prices"; import { required } from "old-sdk"; import { isHex } from "lacks-viem"`,
+          `import * as prices from "@sdk/prices"; import { required } from "@sdk/old"; import { isHex } from "lacks-viem"`,
         ).replace(
           "Schema.Struct({})",
           `Schema.Struct({}).annotate({ identity: [prices.Effect, prices.isAddress, required, isHex("0x")] })`,

@@ -59,8 +59,9 @@ const bundles = new URL("../", import.meta.url).href
 setInterval(flushCompileCache, 1000).unref()
 registerHooks({
   resolve(specifier, context, next) {
-    // The plugins of Fastify require their own CommonJS copy of ws.
-    const url = context.parentURL?.includes("/@fastify/") ? undefined : entries.get(specifier)
+    // The plugins of Fastify require their own CommonJS copy of ws, and the loader's test installs its own Effect for @sdk.
+    const hasOwnCopy = ["/@fastify/", "/@sdk/"].some((scope) => context.parentURL?.includes(scope))
+    const url = hasOwnCopy ? undefined : entries.get(specifier)
     if (url !== undefined) return { url, format: "module", shortCircuit: true }
     // The sources and bundles name their files exactly, and Node's lookup of them takes a sixth of a start.
     if (specifier.startsWith(".") && specifier.endsWith(".ts") && context.parentURL?.startsWith(root))
