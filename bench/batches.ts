@@ -2,8 +2,8 @@
  * Measures two jobs with and without `batch`, by the CPU time of Node and PostgreSQL together: a backlog of events that each
  * insert one row, also in pg-boss, and payments on their whole way from a chain's logs to committed balances.
  *
- * `node bench/batches.ts [--beside CHECKOUT] [--events N] [MEASUREMENT...]`. With `--beside`, another checkout also runs the
- * jobs without `batch`. `--events` replaces each measurement's number of events, and must be a multiple of 10.
+ * `node bench/batches.ts [--beside CHECKOUT] [--fsync] [--events N] [MEASUREMENT...]`. With `--beside`, another checkout also
+ * runs the jobs. `--events` replaces each measurement's number of events, and must be a multiple of 10.
  */
 import { readFileSync } from "node:fs"
 import { loadavg } from "node:os"
@@ -28,7 +28,7 @@ interface Measurement extends Pick<JobTask, "events" | "batch"> {
 }
 
 const { values, positionals } = parseArgs({
-  options: { beside: { type: "string" }, events: { type: "string" } },
+  options: { beside: { type: "string" }, events: { type: "string" }, fsync: { type: "boolean" } },
   allowPositionals: true,
 })
 
@@ -76,10 +76,12 @@ const MEASUREMENTS: Readonly<Record<string, Measurement>> = {
   "pg-boss-5000": pgBoss(5_000),
   "rows-single": { events: 4_000, run: rows(HERE) },
   "rows-beside": beside(rows),
+  "rows-batch-beside": { ...beside(rows), events: 20_000, batch: 1_000 },
   payments: { events: 20_000, batch: 1_000, run: payments(HERE) },
   "payments-loop": { events: 20_000, batch: 1_000, run: payments(HERE, "payments in a loop") },
   "payments-single": { events: 4_000, run: payments(HERE) },
   "payments-beside": beside(payments),
+  "payments-batch-beside": { ...beside(payments), events: 20_000, batch: 1_000 },
 }
 
 /** The CPU time of Node and PostgreSQL for each event, in µs. */
@@ -93,6 +95,8 @@ const TARGETS = [
   ["CPU", "rows", "pg-boss-5000", 1],
   ["peak RSS", "rows-backlog", "rows", 1.5],
   ["CPU", "rows-single", "rows-beside", 1],
+  ["CPU", "rows", "rows-batch-beside", 1],
+  ["CPU", "payments", "payments-batch-beside", 1],
   ["CPU", "payments", "payments-beside", 0.15],
   ["CPU", "payments-single", "payments-beside", 1],
 ] as const
@@ -111,13 +115,17 @@ const lineOf = (name: string, run: Run): string => {
 
 const names = positionals.length > 0 ? positionals : Object.keys(MEASUREMENTS)
 if (!names.every((name) => name in MEASUREMENTS) || !/^[1-9]\d*0$/.test(values.events ?? "10")) {
-  console.error("usage: node bench/batches.ts [--beside CHECKOUT] [--events N] [MEASUREMENT...]")
+  console.error("usage: node bench/batches.ts [--beside CHECKOUT] [--fsync] [--events N] [MEASUREMENT...]")
   console.error(`measurements: ${Object.keys(MEASUREMENTS).join(" ")}`)
   process.exit(1)
 }
 
 const server = await Postgres.start()
 try {
+  if (values.fsync) {
+    await server.stop()
+    await server.resume({ durable: true })
+  }
   const serverPid = Number.parseInt(readFileSync(join(server.folder, "data/postmaster.pid"), "utf8"))
   const runs = new Map<string, Run>()
   console.log(

@@ -3,6 +3,7 @@ import { mkdtemp, rm } from "node:fs/promises"
 import { tmpdir } from "node:os"
 import { join, resolve } from "node:path"
 import type { Measured } from "./contender.ts"
+import type { ActionsTask } from "./contenders/actions.ts"
 import type { PipelineTask } from "./contenders/pipeline.ts"
 import { type Launch, runContender, serveChain } from "./processes.ts"
 import { median, row } from "./report.ts"
@@ -46,11 +47,24 @@ const latency = async (checkout: string, database: string): Promise<number> => {
   return median(delivered.map((ms, i) => ms - notified[i]!))
 }
 
+const actions = async (checkout: string, database: string, work: ActionsTask["work"] = "em"): Promise<number> => {
+  const launch = { file: resolve(checkout, "bench/contenders/actions.ts") }
+  const task: ActionsTask = { database, deliveries: 4_000, work }
+  await runContender("actions", { ...task, work: "fill" } satisfies ActionsTask, launch)
+  return speedOf(await runContender("actions", task, launch))
+}
+
+const actionsOnPostgres = (work: ActionsTask["work"]) => (checkout: string) =>
+  onPostgres(async (server) => actions(checkout, await server.database("bench"), work))
+
 const WORKLOADS = [
   { name: "catch-up", unit: "logs/s", run: catchUp },
   { name: "delivery", unit: "logs/s", run: delivery },
   { name: "delivery-postgres", unit: "logs/s", run: deliveryOnPostgres },
   { name: "webhook", unit: "logs/s", run: webhook },
+  { name: "actions", unit: "deliveries/s", run: actions },
+  { name: "actions-em", unit: "deliveries/s", run: actionsOnPostgres("em") },
+  { name: "actions-pg", unit: "deliveries/s", run: actionsOnPostgres("fromPg") },
   { name: "latency", unit: "ms after the node's notification", run: latency },
   ...Object.entries(startWorkloads).map(([name, run]) => ({ name, unit: "ms of CPU time", run })),
 ]
