@@ -138,8 +138,8 @@ it.live.each(CHANGES)("$what: both ledgers equal the chain, also after a fork", 
     yield* assertCredited(4, paid(1, 20, 300, 4_000))
     assert.lengthOf(new Set([...earlier, ...(yield* matchIds)]), 16 + change.repeats)
 
-    // The fork drops a payment from before the change, unless the action that could revert it is gone.
-    const again = change.name ? [4_000, 300, 20] : [4_000, 20]
+    // The fork drops a payment from before the change.
+    const again = [4_000, 20]
     chain.reorg(3, { length: 2 })
     pay(...again)
     yield* assertCredited(chain.head.number, paid(1, ...again))

@@ -60,7 +60,7 @@ export const startLedgers = Effect.fnUntraced(function* (
   return Effect.fnUntraced(function* ({ starts, on, name = "credit", database = "first", prune = true }: Deployment) {
     const { runtime, resources, storage, close } = yield* startProcess(`${folder}/${database}.db`, {
       plugins: [evmRpc, bitcoinRpc, solanaRpc, webhook],
-      actions: [{ ...credit, name, on: on.map(matchesOf) }],
+      actions: [{ ...credit, name, formerly: name === "credit" ? undefined : ["credit"], on: on.map(matchesOf) }],
       eventStore: EventStore.layer(orm).pipe(Layer.orDie),
       prune,
       resources: {
