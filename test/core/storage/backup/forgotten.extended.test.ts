@@ -21,7 +21,7 @@ const backedUp = Effect.gen(function* () {
   const restoreAndRewind = Effect.gen(function* () {
     const report = [...describeRestore(yield* restore(database, file, "new-generation"))].join("\n")
     const block = Number(/blockwatcher rewind --network net --to (\d+)/.exec(report)?.[1] ?? assert.fail(report))
-    assert.match(report, /A rewind .* repeats .* payout/)
+    assert.match(report, /A rewind also repeats what receivers and actions did/)
     chain.mine(3, logs)
     const runtime = yield* start(database)
     yield* waitForCheckpoint(runtime, "net", chain.head.number)
