@@ -84,10 +84,13 @@ it.live("the service credits nothing twice after blockwatcher's tables alone are
     const countWithBob = (yield* records).length
 
     yield* query("drop schema blockwatcher cascade")
-    assert.include(yield* run(`${setUrl}npx blockwatcher restore nightly.db`), "have credited are back to their state")
+    assert.include(yield* run(`${setUrl}npx blockwatcher restore nightly.db`), 'parked with the code "records_lost"')
     assert.isBelow((yield* records).length, countWithBob)
     yield* start
     yield* waitUntilRead(213)
+    const parked = query("select 1 from blockwatcher.blockwatcher_action_deliveries where code = 'records_lost'")
+    yield* waitFor("Bob's deposit is parked", parked, (rows) => rows.length > 0)
+    yield* run(printed("docs/guides/backups.md", "sh", "--code records_lost"))
     yield* waitFor("apply has run for Bob again", records, (rows) => rows.length === countWithBob)
     assert.deepStrictEqual(yield* query(LIST_BALANCES), [
       { customer: "alice", amount: "400000000" },
