@@ -126,7 +126,8 @@ export const startExchange = Effect.fnUntraced(function* (scene: Scene) {
   const decide = Effect.fnUntraced(function* (delivery: DeliveryView) {
     const { id, code, event } = delivery
     const actions = yield* Actions
-    const payout = payoutOfEvent.get(event)
+    // An event that was emitted again after a restore is parked before any run has seen it, so only its payload tells.
+    const payout = payoutOfEvent.get(event) ?? (delivery.payload as { readonly payout?: string } | null)?.payout
     log(`the operator looks at ${payout ?? id}: ${code}`)
     if (code === "maybe_duplicate") return
     if (code === "outcome_unknown") {
