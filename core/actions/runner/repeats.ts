@@ -31,11 +31,18 @@ import { type Batch, type Job, shownId } from "./job.ts"
 import type { JobResult } from "./result.ts"
 import type { Running } from "./running.ts"
 
-/** Marks the events of a run with its doubts, and gives them their origins. In a batch, nothing tells their causes. */
+/** What the origins of a run's events derive from. A batch has no seed, because nothing tells which delivery caused an event. */
+const originSeedOf = (batch: Batch): string | undefined => {
+  if (batch.length > 1) return undefined
+  const [job] = batch
+  return job.returnOf === undefined ? callSeedOf(job) : firstSeedOf(job)
+}
+
+/** Marks the events of a run with its doubts, and gives an origin to those without a key. */
 export const markEmitted = (batch: Batch, type: string, events: ReadonlyArray<NewEvent>): ReadonlyArray<NewEvent> => {
   if (events.length === 0) return events
   const [job] = batch
-  const seed = batch.length > 1 ? undefined : job.returnOf === undefined ? callSeedOf(job) : firstSeedOf(job)
+  const seed = originSeedOf(batch)
   const counts = new Map<string, number>()
   return events.map((event) => {
     if (event.isKeyed) return { ...event, doubt: job.doubts?.keyed }

@@ -63,6 +63,7 @@ const dueSql = (database: Database, { subscribers, withKeys, withMatches }: DueQ
     union all select q.action, ${nextKey(database, "q.name")} from awaited q where q.name is not null)`
   // With `=`, PostgreSQL could get the order from the index of all due deliveries.
   const ofKeys = `union all select (${oldest(database, database === "postgres" ? "between q.name and q.name" : "= q.name")} limit 1) from awaited q where q.name is not null`
+  // `any_retracted` is null until a payment has been retracted, which saves each claim a search for returning payments.
   return `
     with recursive known (action, type) as (values ${places(subscribers.length, 2)}),
       names as (select distinct action from known) ${withKeys ? keys : ""}
