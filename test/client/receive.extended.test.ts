@@ -1,9 +1,9 @@
 import { join } from "node:path"
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
-import { Pool } from "pg"
 import type { Change } from "../../client/index.ts"
 import { LEDGER_SECRET, printed, signed } from "../support/guide-receiver.ts"
+import { newPool } from "../support/pool.ts"
 import { temporaryFolder, writeFiles } from "../support/process.ts"
 import { newDatabase } from "../support/shared-postgres.ts"
 
@@ -30,7 +30,7 @@ it.live("the guide's store on PostgreSQL keeps simultaneous requests apart, and 
     const folder = yield* temporaryFolder
     yield* writeFiles(folder, { "ledger.mjs": printed("postgres-ledger.js") })
     // Dropping the database may end a connection that is still closing.
-    const pool = new Pool({ connectionString: yield* newDatabase, max: 4 }).on("error", () => {})
+    const pool = newPool(yield* newDatabase, 4)
     yield* Effect.addFinalizer(() => Effect.promise(() => pool.end()))
     yield* Effect.promise(async () => {
       const { TABLE, handle } = await import(join(folder, "ledger.mjs"))

@@ -1,8 +1,8 @@
 import type { Reporter } from "vitest/node"
 
-/** Names the failed tests once more at the very end, because the tail of a log is often all that is shown. */
+/** Repeats the failed tests and unhandled errors at the very end, because often only the tail of a log is shown. */
 export default class FailureReporter implements Reporter {
-  readonly onTestRunEnd: NonNullable<Reporter["onTestRunEnd"]> = (modules) => {
+  readonly onTestRunEnd: NonNullable<Reporter["onTestRunEnd"]> = (modules, unhandledErrors) => {
     for (const module of modules) {
       for (const { message } of module.errors()) console.log(`FAILED ${module.relativeModuleId}: ${firstLine(message)}`)
       for (const test of module.children.allTests("failed")) {
@@ -10,6 +10,7 @@ export default class FailureReporter implements Reporter {
         console.log(`FAILED ${module.relativeModuleId} > ${test.fullName}: ${message}`)
       }
     }
+    for (const { message } of unhandledErrors) console.log(`UNHANDLED: ${firstLine(message)}`)
   }
 }
 

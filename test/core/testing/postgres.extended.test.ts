@@ -1,9 +1,10 @@
 import { defineEntity, p } from "@mikro-orm/core"
 import { Effect } from "effect"
-import { Pool } from "pg"
+import type { Pool } from "pg"
 import { expect, it, onTestFinished } from "vitest"
 import { Action, EventStore, EventType, fromPg, layerPostgres, Schema } from "blockwatcher"
 import { startTest } from "blockwatcher/testing"
+import { newPool } from "../../support/pool.ts"
 import { nameIn } from "../../support/postgres.ts"
 import { postgresServer } from "../../support/postgres-server.ts"
 import { deposits, programWith } from "./support.ts"
@@ -63,7 +64,7 @@ it("entities in the runtime's database get a schema that ends with the test", as
 })
 
 const poolOn = (url: string) => {
-  const pool = new Pool({ connectionString: url })
+  const pool = newPool(url)
   onTestFinished(() => pool.end())
   return pool
 }

@@ -2,8 +2,8 @@
 import { assert, it } from "@effect/vitest"
 import type { EntityManager } from "@mikro-orm/postgresql"
 import { Effect } from "effect"
-import { Pool } from "pg"
 import { fromMikroOrm, fromPg } from "../../../../core/index.ts"
+import { newPool } from "../../../support/pool.ts"
 import { choices, isSoak } from "../../../support/seed.ts"
 import { wait } from "../../../support/wait.ts"
 import { Account, ALICE, banks, BOB, CAROL, Entry, type Means, type Transfer } from "./bank.ts"
@@ -63,7 +63,7 @@ it.live.each(PROGRAMS)("withdrawals through $name overdraw no account beside a b
   Effect.gen(function* () {
     const { orm, url, sql, reset, work } = yield* openBank()
     const pool = yield* Effect.acquireRelease(
-      Effect.sync(() => new Pool({ connectionString: url })),
+      Effect.sync(() => newPool(url)),
       (opened) => wait(() => opened.end()),
     )
     const options = { isolation: "repeatable read" } as const

@@ -3,6 +3,7 @@ import { Effect, Latch } from "effect"
 import { Client, Pool } from "pg"
 import { ISOLATION_LEVELS } from "../../../../core/actions/define/database-client.ts"
 import { Action, EventStore, fromDrizzle, fromPg, layerPostgres } from "../../../../core/index.ts"
+import { newPool } from "../../../support/pool.ts"
 import { wait, waitUntil } from "../../../support/wait.ts"
 import { AT_ONCE, Deposited, Noted, Transfers, writeMatch } from "../contract/fixtures.ts"
 import { Credit, entities, start } from "../program.ts"
@@ -82,7 +83,7 @@ it.live.each(ISOLATION_LEVELS)("at %s, a match is applied once, although its fir
 
 it.live("Drizzle's pool gets back a connection that breaks when a transaction begins", () =>
   Effect.gen(function* () {
-    const pool = new Pool({ connectionString: postgres.server.url("postgres") }).on("error", () => {})
+    const pool = newPool(postgres.server.url("postgres"))
     pool.once("acquire", (connection) => connection.query("select pg_terminate_backend(pg_backend_pid())", () => {}))
     const client = fromDrizzle(load("drizzle-orm/node-postgres").drizzle(pool), { isolation: "repeatable read" })
     yield* reasonOf(wait(() => client.transaction(async () => {})))
@@ -158,7 +159,7 @@ it.live("a client that cannot keep the promise is refused before any run", () =>
   Effect.gen(function* () {
     const { ledger, url } = yield* open("pg")
     const pool = yield* Effect.acquireRelease(
-      Effect.sync(() => new Pool({ connectionString: url })),
+      Effect.sync(() => newPool(url)),
       (opened) => wait(() => opened.end()),
     )
     const define = (rest: object) => () => crediting(ledger, undefined, rest)

@@ -2,11 +2,11 @@
 import { compileFunction } from "node:vm"
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
-import { Pool } from "pg"
 import { Action, fromPg } from "blockwatcher"
 import evmRpc, { evmDeposits } from "blockwatcher/plugins/evm-rpc"
 import { startTest } from "blockwatcher/testing"
 import { printed } from "../../../support/code-blocks.ts"
+import { newPool } from "../../../support/pool.ts"
 import { newDatabase } from "../../../support/shared-postgres.ts"
 import { wait } from "../../../support/wait.ts"
 
@@ -21,7 +21,7 @@ const WRONG_UPDATE = ONE_STATEMENT.replace(/`[^`]+`/, () => `\`${printed(PAGE, "
 
 /** Runs the action of an example. Returns Alice's balance after she gets 3 and 5 in one block, and after its reorg. */
 const balancesWith = async (example: string, database: string) => {
-  const pool = new Pool({ connectionString: database })
+  const pool = newPool(database)
   await using _ = { [Symbol.asyncDispose]: () => pool.end() }
   await pool.query("create table accounts (id text primary key, balance numeric not null)")
   await pool.query("insert into accounts values ($1, 0)", [ALICE])

@@ -1,8 +1,8 @@
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
-import { Pool } from "pg"
 import { Action, type DatabaseClient, fromDrizzle, fromPg } from "../../../../core/index.ts"
 import { codeBlocks } from "../../../support/code-blocks.ts"
+import { newPool } from "../../../support/pool.ts"
 import { nameIn } from "../../../support/postgres.ts"
 import { wait } from "../../../support/wait.ts"
 import { Noted, Transfers, writeMatch } from "../contract/fixtures.ts"
@@ -72,7 +72,7 @@ it.live.each(["pg", "Prisma", "MikroORM"] as const)(
 it.live.each(["pg", "Drizzle"])("a tenant's run on %s begins in one round trip", (library) =>
   Effect.gen(function* () {
     const { url } = yield* open("pg")
-    const pool = new Pool({ connectionString: url })
+    const pool = newPool(url)
     yield* Effect.addFinalizer(() => wait(() => pool.end()))
     let trips = 0
     pool.on("connect", (connection) => connection.on("drain", () => trips++))

@@ -2,7 +2,7 @@
 import { writeSync } from "node:fs"
 import { setTimeout as sleep } from "node:timers/promises"
 import { Effect, Layer, Schema } from "effect"
-import { Pool } from "pg"
+import type { Pool } from "pg"
 import {
   Action,
   Blockwatcher,
@@ -13,6 +13,7 @@ import {
   layerSqlite,
 } from "../../../../core/index.ts"
 import { Credit, entities, prepare } from "../program.ts"
+import { newPool } from "../../../support/pool.ts"
 
 const never = new Promise<never>(() => {})
 
@@ -65,7 +66,7 @@ export const programOf = ({ database, writes, end }: Task, actionConcurrency: nu
     })
   // The pool is so small that some claimed deliveries wait for a connection.
   const openPool = Effect.acquireRelease(
-    Effect.sync(() => new Pool({ connectionString: database, max: 4 }).on("error", () => {})),
+    Effect.sync(() => newPool(database, 4)),
     (pool) => Effect.promise(() => pool.end()),
   )
   return Layer.unwrap(

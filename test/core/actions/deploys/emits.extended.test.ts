@@ -4,6 +4,7 @@ import { Effect, Latch } from "effect"
 import { Client, Pool } from "pg"
 import { vi } from "vitest"
 import { Action, EventStore, EventType, fromMikroOrm, fromPg, layerPostgres } from "../../../../core/index.ts"
+import { newPool } from "../../../support/pool.ts"
 import { postgresServer } from "../../../support/postgres-server.ts"
 import { nameIn } from "../../../support/postgres.ts"
 import { wait } from "../../../support/wait.ts"
@@ -24,7 +25,7 @@ const startWeb = Effect.gen(function* () {
   const [role, [{ schema }]] = [`${nameIn(url)}_web`, yield* web.sql("select current_schema() as schema")]
   yield* web.sql(`create role ${role} login password 'web'; grant usage on schema ${schema} to ${role};
     grant all on all tables in schema ${schema} to ${role}; revoke all on blockwatcher_known_actions from ${role}`)
-  const pool = new Pool({ connectionString: Object.assign(new URL(url), { username: role, password: "web" }).href })
+  const pool = newPool(Object.assign(new URL(url), { username: role, password: "web" }).href)
   yield* Effect.addFinalizer(() => wait(() => pool.end()))
   const tx = yield* Effect.acquireRelease(
     wait(() => pool.connect()),

@@ -2,9 +2,9 @@
 import { randomUUID } from "node:crypto"
 import { assert, it } from "@effect/vitest"
 import { Context, Effect, Schema } from "effect"
-import { Pool } from "pg"
 import { Action, Actions, EventStore, faults, fromPg, Match, Seeds } from "../../../../core/index.ts"
 import { waitForEnd } from "../../../support/network.ts"
+import { newPool } from "../../../support/pool.ts"
 import { resourcesOf, runOver } from "../../../support/runtime.ts"
 import { allTransfers, transfer } from "../../../support/scripted-network.ts"
 import { ScriptedFeed, scriptedSource } from "../../../support/scripted-source.ts"
@@ -30,7 +30,7 @@ const setUp = Effect.fnUntraced(function* (database: (typeof DATABASES)[number])
   const url = database === "SQLite" ? undefined : yield* newDatabase
   const eventStore = url ? EventStore.postgres(url, entities) : EventStore.layerRuntime({ entities, prepare })
   const pool = yield* Effect.acquireRelease(
-    Effect.sync(() => new Pool({ connectionString: url })),
+    Effect.sync(() => newPool(url)),
     (opened) => wait(() => opened.end()),
   )
   const client = url ? fromPg(pool, { isolation: "read committed" }) : undefined

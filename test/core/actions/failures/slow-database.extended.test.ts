@@ -3,9 +3,9 @@ import { Socket } from "node:net"
 import { assert, it, vi } from "@effect/vitest"
 import { MikroORM } from "@mikro-orm/postgresql"
 import { Effect, Schema } from "effect"
-import { Pool } from "pg"
 import { Action, EventStore, fromPg, layerSqlite, Provider } from "../../../../core/index.ts"
 import { layerPostgres } from "../../../../core/storage/postgres/layer.ts"
+import { newPool } from "../../../support/pool.ts"
 import { postgresServer } from "../../../support/postgres-server.ts"
 import { nameIn } from "../../../support/postgres.ts"
 import { wait, waitFor } from "../../../support/wait.ts"
@@ -164,7 +164,7 @@ it.live("an action with a client leaves its connection to an old primary", () =>
   Effect.gen(function* () {
     const url = yield* postgres.database
     const pool = yield* Effect.acquireRelease(
-      Effect.sync(() => new Pool({ connectionString: url })),
+      Effect.sync(() => newPool(url)),
       (opened) => wait(() => opened.end()),
     )
     const credit = Action.async({

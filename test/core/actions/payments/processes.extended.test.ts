@@ -1,8 +1,8 @@
 import { join } from "node:path"
 import { assert, it } from "@effect/vitest"
 import { Context, Effect, Layer } from "effect"
-import { Pool } from "pg"
 import { Actions, Blockwatcher, layerPostgres } from "../../../../core/index.ts"
+import { newPool } from "../../../support/pool.ts"
 import { postgresServer } from "../../../support/postgres-server.ts"
 import { launchNode, temporaryFolder } from "../../../support/process.ts"
 import { ScriptedFeed } from "../../../support/scripted-source.ts"
@@ -15,7 +15,7 @@ const postgres = postgresServer()
 it.live("two processes that each run a match of one payment apply it once, and revert it once", () =>
   Effect.gen(function* () {
     const [url, cwd, feed] = [yield* postgres.database, yield* temporaryFolder, new ScriptedFeed()]
-    const pool = new Pool({ connectionString: url })
+    const pool = newPool(url)
     yield* Effect.addFinalizer(() => wait(() => pool.end()))
     // This process reads the chain, and leaves the runs to the others.
     const runtime = Blockwatcher.layer({

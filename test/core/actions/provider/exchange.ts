@@ -3,10 +3,10 @@ import { createServer } from "node:http"
 import type { AddressInfo } from "node:net"
 import { text } from "node:stream/consumers"
 import { Effect, Schema } from "effect"
-import { Pool } from "pg"
 import type { Operation } from "../../../../core/actions/define/provider.ts"
 import { Action, EventStore, EventType, fromPg, layerSqlite, ProviderRefused } from "../../../../core/index.ts"
 import { HOUR_MS } from "../../../support/constants.ts"
+import { newPool } from "../../../support/pool.ts"
 import type { postgresServer } from "../../../support/postgres-server.ts"
 import { temporaryFolder } from "../../../support/process.ts"
 import { wait, waitFor } from "../../../support/wait.ts"
@@ -55,7 +55,7 @@ export const booksOnSqlite = Effect.gen(function* () {
 export const booksOnPostgres = Effect.fnUntraced(function* (postgres: ReturnType<typeof postgresServer>) {
   const url = yield* postgres.database
   const pool = yield* Effect.acquireRelease(
-    Effect.sync(() => new Pool({ connectionString: url }).on("error", () => {})),
+    Effect.sync(() => newPool(url)),
     (opened) => wait(() => opened.end()),
   )
   yield* wait(() => pool.query("create table accounts as select 100 as balance"))

@@ -3,7 +3,6 @@ import { DatabaseSync } from "node:sqlite"
 import { assert, describe, it } from "@effect/vitest"
 import { MikroORM } from "@mikro-orm/postgresql"
 import { Context, Effect, Layer, Schema } from "effect"
-import { Pool } from "pg"
 import {
   Action,
   Actions,
@@ -18,6 +17,7 @@ import {
 } from "../../../../core/index.ts"
 import { faultsIn } from "../../../support/advice.ts"
 import { withBatches } from "../../../support/batches.ts"
+import { newPool } from "../../../support/pool.ts"
 import { nameIn } from "../../../support/postgres.ts"
 import { databaseFile, runOver } from "../../../support/runtime.ts"
 import { allTransfers, transfer } from "../../../support/scripted-network.ts"
@@ -61,7 +61,7 @@ const setUp = Effect.fnUntraced(function* ({ paymentId, runtimeUrl, batch }: Opt
     emitsAsService,
     others = [],
   }: Release = {}) {
-    const pool = new Pool({ connectionString: url }).on("error", () => {})
+    const pool = newPool(url)
     const orm = yield* wait(() =>
       MikroORM.init({ clientUrl: url, entities: [], discovery: { warnWhenNoEntities: false } }),
     )

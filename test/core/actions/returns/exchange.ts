@@ -2,7 +2,6 @@
 import { createRequire } from "node:module"
 import { it } from "@effect/vitest"
 import { Context, Effect, Layer, Schema, type Scope } from "effect"
-import { Pool } from "pg"
 import {
   Action,
   Actions,
@@ -16,6 +15,7 @@ import {
 } from "../../../../core/index.ts"
 import { endOf } from "../../../../core/model/cursor.ts"
 import { restore } from "../../../../core/storage/backup/restore.ts"
+import { newPool } from "../../../support/pool.ts"
 import { nameIn } from "../../../support/postgres.ts"
 import { allTransfers } from "../../../support/scripted-network.ts"
 import { ScriptedFeed, scriptedSource } from "../../../support/scripted-source.ts"
@@ -83,7 +83,7 @@ const onPostgresBooks = Effect.gen(function* () {
   return {
     database,
     connect: Effect.acquireRelease(
-      Effect.sync(() => new Pool({ connectionString: url }).on("error", () => {})),
+      Effect.sync(() => newPool(url)),
       (pool) => Effect.promise(() => pool.end()),
     ).pipe(Effect.map((pool) => ({ client: { client: fromPg(pool, { isolation: "read committed" }) }, store: {} }))),
     add: async ({ tx }: any, amount: number): Promise<void> =>

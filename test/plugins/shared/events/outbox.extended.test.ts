@@ -6,9 +6,10 @@ import { delimiter, dirname } from "node:path"
 import { promisify } from "node:util"
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
-import { Pool } from "pg"
+import type { Pool } from "pg"
 import { faultsIn } from "../../../support/advice.ts"
 import { waitForCheckpoint } from "../../../support/network.ts"
+import { newPool } from "../../../support/pool.ts"
 import { type Postgres, postgres } from "../../../support/postgres.ts"
 import { hastenTimeout } from "../../../support/postponed-timeout.ts"
 import { postgresTool } from "../../../support/programs.ts"
@@ -104,7 +105,7 @@ it.live("the outbox delivers a row whose transaction commits after later ones", 
     // On the shared server, the transactions of other tests would hold the outbox back.
     const url = (yield* postgres).url("postgres")
     const pool = yield* Effect.acquireRelease(
-      Effect.sync(() => new Pool({ connectionString: url })),
+      Effect.sync(() => newPool(url)),
       (opened) => Effect.promise(() => opened.end()),
     )
     const slow = yield* Effect.acquireRelease(
