@@ -377,7 +377,7 @@ describe.each(WAYS.filter(([, project]) => project === tarball || !IS_TARBALL_ON
         "LICENSE",
       ])
       const source =
-        /^(?!examples\/).*(?<!\.d)\.tsx?$|^(test|bench|tools|client|core|plugins|server)\/(?!.*\/seeds\/).*\./
+        /^(?!examples\/).*(?<!\.d)\.tsx?$|^docs\/internals\/|^(test|bench|tools|client|core|plugins|server)\/(?!.*\/seeds\/).*\./
       assert.deepStrictEqual(
         paths.filter((path) => source.test(path)),
         [],
