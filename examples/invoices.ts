@@ -3,6 +3,17 @@
  * Each invoice has its own address. Insert the invoice, and then add that address to the list `invoices`.
  * Only the amount above the price is refunded, even if the invoice has expired.
  * To ship an order once, emit an event that is keyed by its invoice, because a rewind applies its payments again.
+ *
+ * A payment's ID is no safe key for a refund. Suppose Alice pays twice, and her second payment is refunded. A rewind applies
+ * both again, in any order, so her first payment can then look like the excess, and be refunded too. That is why each invoice
+ * has a total `refunded`, which `revert` never lowers, and a refund's key consists of the invoice and that total.
+ *
+ * A timer could expire an invoice while blockwatcher is still catching up. So `expire` runs for each block, and compares the
+ * deadlines with the block's time. If you copy it, keep the order of its steps. A backfill or an audit of the logs can still
+ * find a payment for an invoice that has expired.
+ *
+ * Keep both monitors on one network, and set `confirmations` on that network. If the actions waited instead, `expire` could
+ * not see the waiting payments. On a real chain, choose "finalized", or a reorg can remove a payment that you have refunded.
  */
 import { Pool } from "pg"
 import { Action, Blockwatcher, defineNetwork, EventType, fromPg, layerPostgres, Provider, Schema } from "blockwatcher"

@@ -54,6 +54,9 @@ export class Actions extends Context.Service<
      * Runs the `apply` or `revert` of a `whileStanding` action, so that it agrees with the chain, and waits up to 20 seconds
      * for those runs. It changes nothing if the records or the nodes leave a doubt about one of the named matches.
      *
+     * It is safe to repeat. If several actions have missed a match, repair each of them, because a later backfill does
+     * not give it to the others.
+     *
      * @example
      * ```ts
      * import { Effect } from "effect"

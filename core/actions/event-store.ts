@@ -25,7 +25,17 @@ export interface EventStoreOptions {
   readonly tenantProperty?: string
   /**
    * Whether `orm.em` stands for the action's `em` during a run. Default: true. With false, it is MikroORM's plain manager:
-   * its writes commit by themselves, and every rerun repeats them.
+   * its writes commit by themselves, every rerun repeats them, and it is not limited to the run's tenant.
+   *
+   * With true, these rules hold for the services that an action without a `client` calls:
+   *
+   * - A `flush` writes nothing until the run commits, and MikroORM's `afterTransactionCommit` hook is not called. So a
+   *   "sent" flag that you flush before an email is lost if the run fails. Emit an event instead.
+   * - Pass `{ em: orm.em }` to `runtime.emit`, so that the event commits with the run.
+   * - If several runs share an in-memory queue of writes, wrap each write in `AsyncResource.bind`. Otherwise it belongs
+   *   to the run that drains the queue, and is lost if that run fails.
+   * - Start a timer that writes outside any action. It stays tied to the run that starts it, and its writes are
+   *   rejected if that run fails.
    */
   readonly joinRuns?: boolean
 }
@@ -138,6 +148,9 @@ export class EventStore extends Context.Service<
    * Opens the program's own PostgreSQL database, and closes it with the runtime. Adds the tables, columns, indexes and
    * constraints that the entities need, and never drops, renames or alters one. Actions with a `client` need no entities.
    *
+   * Make a new column nullable or give it a default, so that your previous release can still insert rows. The URL's
+   * role must be allowed to create tables in its schema.
+   *
    * @example
    * ```ts
    * import { Blockwatcher, EventStore, layerSqlite } from "blockwatcher"
@@ -171,6 +184,10 @@ export class EventStore extends Context.Service<
    * Uses the runtime's database for the program's entities. The program creates its tables in `prepare`, which runs
    * before any action (for example `orm.migrator.up()`). Its migrations are recorded in `program_migrations` unless
    * `migrations.tableName` is set, because the runtime uses the default table.
+   *
+   * Outside actions, read the entities through `runtime.orm.em.fork()`. A call to the runtime, such as `changeList`, is
+   * not part of your transaction. On SQLite, make it outside `em.transactional`, which holds the file's only
+   * connection.
    *
    * @example
    * ```ts

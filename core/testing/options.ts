@@ -27,6 +27,8 @@ export interface TestOptions {
   /**
    * The function that answers each operation, by the operation's name. It returns a value, a promise or an Effect. A call
    * of any other operation fails the step. To let an operation run as it is, give its own `call`.
+   *
+   * To simulate a refusal of `Provider.post`, throw `new ProviderRefused({ operation, status, body })`.
    */
   readonly providers?: Readonly<Record<string, (input: any, options: CallOptions) => unknown>>
   /**

@@ -34,12 +34,18 @@ export interface TestChain<Style extends keyof Steps<unknown> = "promise"> {
    * Mines one block with these events of a monitor, or with one event if none is given. What they leave out is made up so
    * that the monitor selects them. Each also reaches the other monitors of its network that select it. An action
    * with `batch` gets their matches in one run.
+   *
+   * `payment` is computed from the other fields, so give the event its `value` or `args`.
    */
   readonly emit: <A = Record<string, unknown>>(
     monitor: TypedMonitor<A> | string,
     ...events: ReadonlyArray<NoInfer<SomeFields<A>>>
   ) => Steps<void>[Style]
-  /** Mines empty blocks, by default one. Each is a second later than the one before. */
+  /**
+   * Mines empty blocks, by default one. Each is a second later than the one before.
+   *
+   * An `evmBlock` monitor does not match these blocks, only those that you `emit` for it.
+   */
   readonly mine: (count?: number) => Steps<void>[Style]
   /** Replaces the newest blocks, by default one, with as many empty ones. Returns the events that were dropped. */
   readonly reorganise: (depth?: number) => Steps<ReadonlyArray<WrittenEvent>>[Style]

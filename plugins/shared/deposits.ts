@@ -22,7 +22,11 @@ export interface DepositOptions<Include extends ReadonlyArray<string> = Readonly
 export interface AccountDepositOptions<
   Include extends ReadonlyArray<string> = ReadonlyArray<string>,
 > extends DepositOptions<Include> {
-  /** The addresses of the tokens to credit. By default there are none, because anyone can make a token. */
+  /**
+   * The addresses of the tokens to credit. By default there are none, because anyone can make a token.
+   *
+   * A new token counts from the next block that the network reads. To credit its earlier deposits, run a backfill.
+   */
   readonly tokens?: ReadonlyArray<string>
   /**
    * The ids of the lists of your other wallets, such as the one that sends gas. What they pay is no deposit. Nor is what

@@ -5,7 +5,11 @@ import type { Including } from "./including.ts"
 
 /** An amount of one asset that an address has received. It has the same shape on every chain. */
 export type Payment = {
-  /** The payment's id. It is the same for every monitor, network and node, and after its transaction is mined again. */
+  /**
+   * The payment's id. It is the same for every monitor, network and node, and after its transaction is mined again.
+   *
+   * It changes if that transaction then pays another amount or recipient.
+   */
   readonly id: string
   /** The chain's CAIP-2 id, such as `eip155:1`, whatever its network is called. */
   readonly chain: string

@@ -6,6 +6,9 @@ import type { OptionKeys } from "../../plugin/config/unknown-options.ts"
  * `fromMikroOrm` and `fromEffectSql` make one, and any other library needs two functions. The action runs in the async
  * context in which `work` is called, so services that find their transaction there join it.
  *
+ * A query that is still running when the action ends can commit outside its transaction. So wait for parallel queries
+ * with `Promise.allSettled`, because `Promise.all` returns at the first failure.
+ *
  * @example
  * ```ts
  * import type { Sql, TransactionSql } from "postgres"

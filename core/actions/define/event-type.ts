@@ -6,7 +6,12 @@ import { nameProblems, refuseInvalid } from "../error.ts"
 export interface EventType<Name extends string = string, A = any> {
   readonly kind: "event"
   readonly name: Name
-  /** The payload's version, starting at 1. A program does not read events of a later version than its own. */
+  /**
+   * The payload's version, starting at 1. A program does not read events of a later version than its own.
+   *
+   * A delivery whose payload does not fit the schema is parked. A release with another version that can read it retries
+   * it automatically. If the version is unchanged, as it always is for a typed monitor, retry it yourself.
+   */
   readonly version: number
   readonly schema: Schema.Codec<A, any>
 }
@@ -26,6 +31,13 @@ export interface EventKey {
    * tenant and key stores an event, however late a repeat comes. The other writes in a repeat's transaction still
    * commit, so debit an account in the event's action and not beside `emit`. Outside a run, an emit with a key fails
    * with `EmitRefused` if no action subscribes to its type.
+   *
+   * A key stays used if the event's delivery fails or is cancelled, so a customer who tries again needs a new one. A
+   * repeat counts as a new event if you have renamed its type, restored a backup from before the first emit, or emit it
+   * into another event store.
+   *
+   * If two open transactions emit the same key, the second waits for the first. Above `read committed`, it then fails
+   * with a serialization error, so retry that transaction.
    *
    * @example
    * ```ts

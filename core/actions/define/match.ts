@@ -10,6 +10,9 @@ export interface MatchOf<A = any> {
   readonly monitor: string
   /**
    * The version of `schema`, starting at 1. A later version retries the payloads that an earlier one could not read.
+   *
+   * Matches are stored without a version, so during a deploy the previous release still handles each that fits its
+   * schema.
    */
   readonly version: number
   readonly schema: Schema.Codec<A, any>

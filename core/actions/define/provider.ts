@@ -7,6 +7,16 @@ export type { CallOptions, Operation, Repeat } from "../provider/operation.ts"
 /**
  * Defines the calls that actions make to outside services, such as a bank or a mail server. An action lists them in
  * `calls`. The runtime records each call's outcome, so that a rerun of the action does not repeat a finished call.
+ *
+ * A rerun starts the action from the top, and gets the recorded results and errors. It must make the same calls in the
+ * same order, but may skip one that has failed or is `safe`. If the last call had no effect, it may make another in its
+ * place. A recorded error may no longer be an instance of its class, so recognize your own errors by their tag.
+ *
+ * After an unknown outcome, an action that catches the error can continue only by repeating that call, unless it is
+ * `safe`.
+ *
+ * A run's calls go out one at a time. Put an optional call, such as a notification, in its own action, so that an
+ * outage there does not delay your writes.
  */
 export const Provider = {
   /**

@@ -16,12 +16,25 @@ export interface DeployOptions {
   /**
    * The name of this program among those that share its database, such as "web" or "worker". Actions of two named services
    * both get each event. Without names, one may be the other renamed, so its deliveries are parked.
+   *
+   * To move an action to another service, keep its name. Add it to the new service, and then remove it from the old
+   * one. Do not list it in `retired`, or a restart of the old service while the new one is down would end it. Rename it
+   * in a separate release, with `formerly`, because two names in two services both get every event.
+   *
+   * One service can watch the chain while another runs the actions. Give `resources` only to the watcher, and start it
+   * first on a new database. Give the network's plugin to both, because either can become the one that reads the
+   * network. Check the faults of both, and point `reconcile --action` at the one that has the action.
+   *
+   * Keep the hosts' clocks within a minute of each other, or a running process can be taken for a dead one.
    */
   readonly service?: string | undefined
   /**
    * The names of actions that were dropped. Once no process runs such an action, it gets no more events, and its unfinished
    * deliveries are cancelled, or parked if they have called a provider. Nothing reverts what it has applied. The action of
    * another service ends only if that service had stopped before this process started.
+   *
+   * Waiting deliveries get ten minutes first, in case you roll back. To bring an action back, declare it again, and
+   * remove its name from this list in every program. It does not get the events that it has missed.
    */
   readonly retired?: ReadonlyArray<string> | undefined
 }

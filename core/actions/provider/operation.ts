@@ -14,7 +14,15 @@ export type Repeat = "keyed" | "safe" | "never"
 
 /** The options that a call receives. */
 export interface CallOptions {
-  /** The idempotency key. It is unique to this call, and stays the same while the call may have taken effect. */
+  /**
+   * The idempotency key. It is unique to this call, and stays the same while the call may have taken effect.
+   *
+   * It derives from the event, its payload, the action's oldest name and the call's place in the run. So a payout that
+   * is emitted again after a restore gets its old key, unless a batch or the program emitted it without a key.
+   *
+   * A second call by your own code, as in a retry loop, gets a new key. It reuses the first call's key only if it has
+   * the same arguments and the first outcome is unknown.
+   */
   readonly key: string
   /** The event's `traceparent` header, for providers that continue the trace. */
   readonly headers: Readonly<Record<string, string>>
@@ -51,6 +59,9 @@ export interface Operation<In = any, Out = any, E = any, R = any> {
    *
    * - With `true`, which is the default, the delivery is parked as `outcome_unknown`, because the first request may have paid.
    * - With `false`, the action gets the refusal.
+   *
+   * A restore loses the record of the latest calls. So with `true`, any refusal within `keyLastsMs` after a restore
+   * counts as a rejected repeat.
    */
   readonly rejectsRepeats?: boolean | undefined
   readonly call: (input: In, options: CallOptions) => Effect.Effect<Out, E, R>
@@ -119,7 +130,12 @@ type DeclaresRefusal = { readonly repeat: "safe" } | { readonly refusal: Schema.
 
 export const operation = <In, InI, Out, OutI, E = unknown, R = never>(
   definition: Omit<Operation<In, Out, E, R>, "call"> & {
-    /** Makes the call. A promise fails by rejecting with the error. */
+    /**
+     * Makes the call. A promise fails by rejecting with the error.
+     *
+     * It must send `key` as the idempotency key, and must not retry by itself, so turn off an SDK's own retries. In an
+     * async function, pass `hookSignal()` to the SDK, so that a timeout cancels the request.
+     */
     readonly call: (input: In, options: CallOptions) => Effect.Effect<Out, E, R> | PromiseLike<NoInfer<Out>>
     readonly input: Schema.Codec<In, InI>
     readonly output: Schema.Codec<Out, OutI>

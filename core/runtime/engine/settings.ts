@@ -8,7 +8,7 @@ export interface EngineSettings {
   readonly drainTimeoutMs: number
   /**
    * How many action deliveries this process runs concurrently. 0 leaves them to other processes. Default: 16, and one
-   * more for each action after the fifth.
+   * more for each action after the fifth. With less, actions that hang can take all the slots, and block the others.
    */
   readonly actionConcurrency: number
   /** How long succeeded or cancelled action deliveries and their events are kept. Default: 7 days. */

@@ -46,6 +46,8 @@ const isInCi = (): boolean => !["", "0", "false"].includes(process.env["CI"] ?? 
  * Compares event types with the shapes that a JSON file has recorded. It throws `TestFailed` if a field was removed,
  * renamed, narrowed or made required under the same `version`. Otherwise it records the shapes, so commit the file.
  *
+ * It cannot see changes inside a schema's custom filters and transformations.
+ *
  * @example
  * ```ts
  * import { test } from "node:test"
