@@ -1,3 +1,4 @@
+import { readFileSync } from "node:fs"
 import { join } from "node:path"
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
@@ -5,7 +6,6 @@ import { Pool } from "pg"
 import { SimulatedChain } from "../../server/devnet/simulated/chain.ts"
 import { simulatedNode } from "../../server/devnet/simulated/node.ts"
 import { addressOf, transfer } from "../../server/devnet/simulated/transfer.ts"
-import { printed } from "../support/guide-receiver.ts"
 import { launchNode, temporaryFolder, writeFiles } from "../support/process.ts"
 import { newDatabase } from "../support/shared-postgres.ts"
 import { waitFor } from "../support/wait.ts"
@@ -36,12 +36,13 @@ await Blockwatcher.start({
 
 const paying = (amount: number) => (block: number) => [transfer(1, 2, 3, amount + block)]
 
-it.live("the reference's action for pg holds each payment once through a kill, a fork and the fork's return", () =>
+it.live("the example's action for pg holds each payment once through a kill, a fork and the fork's return", () =>
   Effect.gen(function* () {
     const chain = new SimulatedChain().mine(8, paying(100))
     const env = { RPC_URL: (yield* simulatedNode(chain)).url, DATABASE_URL: yield* newDatabase }
     const cwd = yield* temporaryFolder
-    const recipe = printed("pg-deposits.js").replace('"blockwatcher"', `"${ROOT}/core/index.ts"`)
+    const example = readFileSync(join(ROOT, "examples/pg-deposits.js"), "utf8")
+    const recipe = example.replace('"blockwatcher"', `"${ROOT}/core/index.ts"`)
     yield* writeFiles(cwd, { "pg-deposits.mjs": recipe, "main.mjs": MAIN })
     // Dropping the database may end a connection that is still closing.
     const pool = new Pool({ connectionString: env.DATABASE_URL }).on("error", () => {})

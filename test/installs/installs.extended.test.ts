@@ -9,6 +9,7 @@ import { generatePrisma } from "../core/actions/clients/libraries.ts"
 import { recorded } from "../released/releases.ts"
 import { Anvil } from "../support/anvil.ts"
 import { codeBlocks, printed } from "../support/code-blocks.ts"
+import { DRIZZLE_LEDGER } from "../support/drizzle-ledger.ts"
 import { assertServesConsole } from "../support/console-files.ts"
 import { freePort } from "../support/free-port.ts"
 import { isLong } from "../support/seed.ts"
@@ -35,7 +36,9 @@ const IS_TARBALL_ONLY = !isLong
 const LINKED = [
   "examples/actions.ts",
   "examples/credit.ts",
+  "examples/deposit-rules.ts",
   "examples/deposit-service.ts",
+  "examples/pg-deposits.js",
   "examples/small-exchange.ts",
   "examples/small-exchange-async.ts",
   "examples/webhook-ledger/ledger.js",
@@ -44,7 +47,7 @@ const LINKED = [
 const slugOf = (text: string) => text.replaceAll(/\W/g, "-")
 
 /** The documented programs, in a folder for each page. A comment in the first line names a file that others import. */
-const ALL_PROGRAMS = [...codeBlocks("ts", "js"), ...LINKED].map(({ place, language, code }) => {
+const PROGRAMS = [...codeBlocks("ts", "js"), ...LINKED].map(({ place, language, code }) => {
   const page = place.split(":")[0]!
   const name = /^\/\/ ([\w./-]+\.[jt]s)\n/.exec(code)?.[1] ?? `${slugOf(place)}.${language}`
   return {
@@ -54,10 +57,6 @@ const ALL_PROGRAMS = [...codeBlocks("ts", "js"), ...LINKED].map(({ place, langua
     file: `manual/${slugOf(CONTINUED[page] ?? page)}/${name}`,
   }
 })
-
-/** These need PostgreSQL, so test/core/actions/clients/guide.extended.test.ts runs them. */
-const ON_DRIZZLE = ALL_PROGRAMS.filter(({ code }) => code.includes('from "drizzle-orm'))
-const PROGRAMS = ALL_PROGRAMS.filter((program) => !ON_DRIZZLE.includes(program))
 
 /** Makes documented code use a free port and the local chain, without waiting for confirmations. */
 const forTestChain = (code: string) =>
@@ -244,7 +243,7 @@ describe("the package's declarations", () => {
   it("give an action's tx the type of its library", async () => {
     generatePrisma(tarball.path("clients"))
     tarball.copy("test/installs/clients.types.txt", "clients/types.ts")
-    for (const { file, code } of ON_DRIZZLE) tarball.write(`clients/${basename(file)}`, code)
+    for (const [file, code] of Object.entries(DRIZZLE_LEDGER)) tarball.write(`clients/${file}`, code)
     tarball.write("clients.json", tsconfigOf(["clients/*.ts"]))
     const strictest = ["--exactOptionalPropertyTypes", "--noUncheckedIndexedAccess"]
     assert.strictEqual(await tarball.run([TSC, "-p", "clients.json", ...strictest]), "")

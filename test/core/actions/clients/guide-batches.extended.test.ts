@@ -1,4 +1,4 @@
-/* The examples of `batch` in the reference of actions, on the test kit. */
+/* The example of `batch` in the reference of actions, on the test kit. */
 import { compileFunction } from "node:vm"
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
@@ -15,9 +15,19 @@ const ALICE = "0x70997970C51812dc3A010C7d01b50e0d17dc79C8"
 
 const PAGE = "docs/reference/actions.md"
 
-const LOOP = printed(PAGE, "javascript", "batch: 1000")
-const ONE_STATEMENT = printed(PAGE, "javascript", "group by") + LOOP.slice(LOOP.indexOf("const credit"))
-const WRONG_UPDATE = ONE_STATEMENT.replace(/`[^`]+`/, () => `\`${printed(PAGE, "sql", "update accounts")}\``)
+const ONE_STATEMENT = printed(PAGE, "javascript", "group by")
+
+const LOOP = `
+const ADD = "insert into accounts values ($1, $2) on conflict (id) do update set balance = accounts.balance + $2"
+const add = async (tx, events, sign) => {
+  for (const { payload } of events) await tx.query(ADD, [payload.payment.to, sign * payload.payment.amount])
+}
+${ONE_STATEMENT.slice(ONE_STATEMENT.indexOf("const credit"))}`
+
+/** The statement that the manual warns of. */
+const UPDATE_WITHOUT_SUM = `update accounts set balance = balance + u.amount
+  from unnest($1::text[], $2::numeric[]) u (id, amount) where accounts.id = u.id`
+const WRONG_UPDATE = ONE_STATEMENT.replace(/`[^`]+`/, () => JSON.stringify(UPDATE_WITHOUT_SUM))
 
 /** Runs the action of an example. Returns Alice's balance after she gets 3 and 5 in one block, and after its reorg. */
 const balancesWith = async (example: string, database: string) => {
@@ -49,10 +59,10 @@ const run = (example: string) => Effect.flatMap(newDatabase, (url) => wait(() =>
 it.live.each([
   ["loop", LOOP],
   ["single statement", ONE_STATEMENT],
-])("the manual's %s credits two payments to one account, and reverts both", ([, example]) =>
+])("a %s credits two payments to one account, and reverts both", ([, example]) =>
   Effect.map(run(example!), (balances) => assert.deepStrictEqual(balances, [8, 0])),
 )
 
-it.live("the test kit shows that the manual's wrong update loses one of the two", () =>
+it.live("the test kit shows that an update without a sum loses one of the two", () =>
   Effect.map(run(WRONG_UPDATE), ([credited]) => assert.oneOf(credited, [3, 5])),
 )

@@ -13,7 +13,7 @@ import type { SimulatedNode } from "../../../../../server/devnet/simulated/node.
 import type { TransactionSpec } from "../../../../../server/devnet/simulated/pool.ts"
 import { addressOf, TRANSFER, transfer, transfer721 } from "../../../../../server/devnet/simulated/transfer.ts"
 import type { LogSpec } from "../../../../../server/devnet/simulated/view.ts"
-import { codeBlocks, documentedResource } from "../../../../support/code-blocks.ts"
+import { documentedResource, printed } from "../../../../support/code-blocks.ts"
 import { idOf, makeSource, quick, scan, watching } from "../driver.ts"
 import { live } from "../live.ts"
 import { DEPOSIT, nodeWith, payingChain, TOKEN, WALLET } from "../reading/traces/payments.ts"
@@ -57,14 +57,35 @@ const nodeOf = (chainId: number, transaction: TransactionSpec, logs: ReadonlyArr
 
 const twice = <A>(one: A) => [one, one]
 
-describe("a payment's id", () => {
-  const examples = codeBlocks("text")
-    .find(({ place }) => place.startsWith("docs/reference/payments.md"))!
-    .code.split("\n\n")
-    .map((example) => example.split("\n").slice(1, 3) as [text: string, id: string])
+/** The texts and ids of further payments, in the formats that the manual gives. */
+const MORE_EXAMPLES: ReadonlyArray<[text: string, id: string]> = [
+  // The second of two equal payments of 1000 wei
+  [
+    "eip155:1 0x5c5c5c5c5c5c5c5c5c5c5c5c5c5c5c5c5c5c5c5c5c5c5c5c5c5c5c5c5c5c5c5c - 0x70997970c51812dc3a010c7d01b50e0d17dc79c8 1000 0xf39fd6e51aad88f6f4ce6ab8827279cfffb92266 1",
+    "1eb21bef71739b04de6e1b3e14727e1336e0390283824aa39971af7a70fc177d",
+  ],
+  // A validator's withdrawal
+  [
+    "eip155:1 - - 0x70997970c51812dc3a010c7d01b50e0d17dc79c8 1000000000 - 0 0xb1b1b1b1b1b1b1b1b1b1b1b1b1b1b1b1b1b1b1b1b1b1b1b1b1b1b1b1b1b1b1b1",
+    "45db90adf781fab0d4cd37db1b941f5d5b56414c5758a368fb370bf81293ca46",
+  ],
+  // Output 1 of a Bitcoin transaction
+  [
+    "bip122:000000000019d6689c085ae165831e93 5c5c5c5c5c5c5c5c5c5c5c5c5c5c5c5c5c5c5c5c5c5c5c5c5c5c5c5c5c5c5c5c - bc1qw508d6qejxtdg4y5r3zarvary0c5xw7kv8f3t4 50000 1",
+    "6e3d0bff65cad7295bf3a78c105de9e67b4c0030593d2955b45344fdc9c9bc86",
+  ],
+  // 7000 lamports for account 1 of a Solana transaction
+  [
+    "solana:5eykt4UsFv8P8NJdTREpY1vzqKqZKvdp 3x3x3x3x3x3x3x3x3x3x3x3x3x3x3x3x3x3x3x3x3x3x3x3x3x3x3x3x3x3x3x3x3x3x3x3x3x3x3x3x3x3x3x3x - 9WzDXwBbmkg8ZTbNMqUxvQRAyrZzDsGYdLVL9zYtAWWM 7000 1",
+    "576da910dadd46634c06c16efe38905b2ab638202138274e0586e75af8b1dbec",
+  ],
+]
 
-  it("is the hash of its text in each of the manual's examples", () => {
-    assert.isAtLeast(examples.length, 5)
+describe("a payment's id", () => {
+  const documented = printed("docs/reference/payments.md", "text", "2.5 USDC").split("\n").slice(1, 3)
+  const examples = [documented as [text: string, id: string], ...MORE_EXAMPLES]
+
+  it("is the hash of its text in each example", () => {
     for (const [text, id] of examples) assert.strictEqual(hash("sha256", text), id)
   })
 

@@ -4,7 +4,7 @@ import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { pad, toEventSelector, toHex } from "viem"
 import { Anvil } from "../../../support/anvil.ts"
-import { printed } from "../../../support/code-blocks.ts"
+import { DRIZZLE_LEDGER } from "../../../support/drizzle-ledger.ts"
 import { postgresServer } from "../../../support/postgres-server.ts"
 import { nameIn } from "../../../support/postgres.ts"
 import { launchNode, launchProgram, temporaryFolder, writeFiles } from "../../../support/process.ts"
@@ -15,9 +15,7 @@ const postgres = postgresServer()
 
 const WALLET = pad("0x22", { size: 20 })
 
-const PAGE = "docs/reference/database-clients.md"
-
-it.live("the manual's ledger on Drizzle credits exactly, and reverts after drizzle-kit push", () =>
+it.live("a ledger on Drizzle credits exactly, and reverts after drizzle-kit push", () =>
   Effect.gen(function* () {
     const anvil = yield* Effect.acquireRelease(
       wait(() => Anvil.start()),
@@ -30,12 +28,7 @@ it.live("the manual's ledger on Drizzle credits exactly, and reverts after drizz
     ]
     linkLibraries(cwd)
     symlinkSync(join(import.meta.dirname, "../../../.."), join(cwd, "node_modules/blockwatcher"))
-    yield* writeFiles(cwd, {
-      "schema.ts": printed(PAGE, "ts", "// schema.ts"),
-      "ledger.ts": printed(PAGE, "ts", "// ledger.ts")
-        .replace("chain_id: 1", "chain_id: 31337, start: 0")
-        .replace(": 12", ": 0"),
-    })
+    yield* writeFiles(cwd, DRIZZLE_LEDGER)
     const push = Effect.gen(function* () {
       const flags = ["--dialect=postgresql", "--schema=schema.ts", `--url=${url}`, "--force"]
       const kit = yield* launchProgram([process.execPath, join(installed(), "drizzle-kit/bin.cjs"), "push", ...flags], {
