@@ -1,5 +1,12 @@
 # Prometheus alert rules for blockwatcher. See docs/guides/monitoring.md.
 # One fault raises one alert: the "unless" lines keep a rule quiet while another one names the cause.
+# A fault without a rule of its own fires BlockwatcherCriticalFault or BlockwatcherWarningFault.
+#
+# If you write your own rules:
+# - In a cluster, a fault that is stored in the database appears on every server, and any other only on its own server.
+# - While the database is down, the metrics that count dead letters and action deliveries are missing.
+# - On Bitcoin and Solana, a single node has only blockwatcher_rpc_node_head and blockwatcher_rpc_nodes_left_aside_total.
+#   Bitcoin also has blockwatcher_rpc_node_forked.
 groups:
   - name: blockwatcher-nodes
     rules:

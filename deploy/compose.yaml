@@ -1,4 +1,19 @@
-# blockwatcher with PostgreSQL. See docs/reference/containers.md.
+# blockwatcher with PostgreSQL. docs/guides/deployment.md explains the settings.
+#
+# Start in the directory where you ran `blockwatcher init`, which has .env and my-seeds. In .env, set
+# BLOCKWATCHER_PUBLIC_URL to the address where people open the console. $CHECKOUT is your checkout of blockwatcher's
+# repository. Foundry's `out` holds the ABI files that the seed files name, so skip it if they name none. User 1000 must
+# be able to read the copies.
+#
+#   echo "BLOCKWATCHER_API_TOKEN=$(openssl rand -hex 32)" >> .env
+#   cp -R my-seeds/. "$CHECKOUT/deploy/seeds"
+#   cp -R out "$CHECKOUT/deploy"
+#   cp .env "$CHECKOUT/deploy" && cd "$CHECKOUT/deploy"
+#   echo "POSTGRES_PASSWORD=$(openssl rand -hex 32)" >> .env
+#   docker compose up --detach
+#
+# Later, copy only the seed files and ABIs. Keep deploy/.env, because the database keeps its first password.
+# Stop the server while you copy a change that spans several seed files, or it could apply half of the change.
 services:
   blockwatcher:
     build: ..

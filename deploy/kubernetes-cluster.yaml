@@ -1,4 +1,6 @@
 # A patch that makes the Deployment of kubernetes.yaml a cluster. Its Secret needs BLOCKWATCHER_CLUSTER_SECRET.
+#
+#   kubectl patch deployment blockwatcher --patch-file deploy/kubernetes-cluster.yaml
 spec:
   replicas: 3
   template:

@@ -1,4 +1,31 @@
-# blockwatcher on an existing PostgreSQL database. docs/reference/containers.md creates the Secret and the ConfigMap.
+# blockwatcher on an existing PostgreSQL database. docs/guides/deployment.md explains the settings.
+#
+# Push the image to your registry, and set its name below. Then start in the directory where you ran `blockwatcher init`,
+# which has .env and my-seeds. In .env, set BLOCKWATCHER_PUBLIC_URL to the address where people open the console. Remove
+# any quotes around its values, because kubectl takes them for part of the value, as does `docker run --env-file`.
+#
+# $CHECKOUT is your checkout of blockwatcher's repository, and $DATABASE_URL is your PostgreSQL URL. In place of
+# Vault.json, give the ABI files outside my-seeds that your seed files name, if any. The archive can be at most 1 MiB.
+#
+#   echo "BLOCKWATCHER_API_TOKEN=$(openssl rand -hex 32)" >> .env
+#   { grep -v '^BLOCKWATCHER_SEEDS_DIR=' .env; echo "BLOCKWATCHER_DATABASE_URL=$DATABASE_URL"; } |
+#     kubectl create secret generic blockwatcher --from-env-file=/dev/stdin
+#   tar -czhf seeds.tgz --exclude=.env my-seeds out/Vault.sol/Vault.json
+#   kubectl create configmap blockwatcher-seeds --from-file=seeds.tgz
+#   kubectl apply -f "$CHECKOUT/deploy/kubernetes.yaml"
+#
+# To change the seed files, replace the archive and restart the pods. Check the files first, because a server does not
+# start with invalid ones. The loop restarts one pod at a time, whereas `kubectl rollout restart` stops all at once.
+#
+#   npx blockwatcher check my-seeds &&
+#     tar -czhf seeds.tgz --exclude=.env my-seeds out/Vault.sol/Vault.json &&
+#     kubectl create configmap blockwatcher-seeds --from-file=seeds.tgz --dry-run=client -o yaml | kubectl replace -f - &&
+#     for pod in $(kubectl get pods --selector=app.kubernetes.io/name=blockwatcher --output=name); do
+#       kubectl delete "$pod" && kubectl rollout status deployment/blockwatcher --timeout=10m || break
+#     done
+#
+# Never split the seed files over several ConfigMaps. Kubernetes updates each at a different time, so a server could get
+# a mix of old and new files, in which nothing waits for confirmations.
 apiVersion: apps/v1
 kind: Deployment
 metadata:

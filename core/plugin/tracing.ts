@@ -67,5 +67,8 @@ export const activeSpan: Effect.Effect<Tracer.AnySpan | null> = Effect.withFiber
 export const traceparentOf = (span: Tracer.AnySpan | null): string | null =>
   span === null ? null : `00-${span.traceId.padStart(32, "0")}-${span.spanId}-${span.sampled ? "01" : "00"}`
 
-/** The `traceparent` header that lets a receiver continue the current trace; null if tracing is off. */
+/**
+ * The `traceparent` header that lets a receiver continue the current trace; null if tracing is off. A sink runs inside the
+ * span of its delivery attempt, so it can send this header with its own requests.
+ */
 export const presentTraceparent: Effect.Effect<string | null> = Effect.map(activeSpan, traceparentOf)

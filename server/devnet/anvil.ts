@@ -37,7 +37,7 @@ const fromPackage = Effect.try(() => {
 })
 
 const NOT_FOUND =
-  "anvil is not on PATH; install Foundry, run npm install --save-dev @foundry-rs/anvil, or use devnet --simulated"
+  "anvil is not on PATH; install Foundry, run npm install --save-dev @foundry-rs/anvil (pnpm also needs --allow-build=@foundry-rs/anvil), or use devnet --simulated"
 
 const program = Effect.catchTag(fromPackage, "UnknownError", ({ cause }) => {
   const folders = process.env["PATH"]?.split(delimiter) ?? []

@@ -45,7 +45,7 @@ export const VARIABLES = {
   },
   ALLOWED_ORIGINS: {
     meaning: "The origins whose pages may call the API, comma-separated, or `*`. It needs a token.",
-    page: "reference/server.md#call-the-api-from-a-browser",
+    page: "guides/deployment.md#call-the-api-from-a-browser",
   },
   PLUGINS_DIR: { meaning: "A directory of additional plugins.", page: "guides/plugins.md" },
   PLUGINS_RELOAD: {
@@ -70,9 +70,8 @@ export const VARIABLES = {
     page: "reference/api.md#audit-log",
   },
   DRAIN_TIMEOUT_MS: {
-    meaning: "How long a shutdown may take.",
+    meaning: "How long the server may take to finish its deliveries when it stops. Allow at least 5000.",
     byDefault: "20000",
-    page: "reference/configuration.md#stopping",
   },
   CLUSTER_ADDRESS: {
     meaning:
@@ -80,7 +79,7 @@ export const VARIABLES = {
     page: "guides/deployment.md#run-a-cluster",
   },
   CLUSTER_LISTEN: {
-    meaning: "The `host:port` on which this server listens for the others.",
+    meaning: "The `host:port` on which this server listens for the others, as behind a NAT gateway.",
     otherwise: "the cluster address",
   },
   CLUSTER_SECRET: {

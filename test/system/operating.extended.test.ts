@@ -33,7 +33,7 @@ const readSteps = () =>
     ["Move", [STOP, ...commandsOf("guides/backups.md", "--move"), START]],
     ["Upgrading", [...commandsOf("guides/upgrading.md", "npm install"), START]],
     ["Return to the data from before the upgrade", [STOP, ...commandsOf("reference/backups.md", "rollback"), START]],
-    ["Rotate a secret", commandsOf("reference/server.md", "NEW_SECRET")],
+    ["Rotate a secret", commandsOf("reference/configuration.md", "NEW_SECRET")],
     // The guides give these steps in sentences.
     ["Start", ["blockwatcher check", "systemctl start blockwatcher"]],
     ["Disk space", ["systemctl stop blockwatcher", "blockwatcher vacuum", "systemctl start blockwatcher"]],

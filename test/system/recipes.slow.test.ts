@@ -1,5 +1,5 @@
 /*
- * Runs the recipes of containers.md on what `init` and `watch --abi` write. No container engine or systemd runs here:
+ * Runs the recipes in deploy/ on what `init` and `watch --abi` write. No container engine or systemd runs here:
  * a folder stands in for the server's file system, and each recipe's file is read as its system documents.
  */
 import { cpSync, mkdirSync, readFileSync } from "node:fs"
@@ -9,7 +9,6 @@ import { assert, it } from "@effect/vitest"
 import { Effect, Record } from "effect"
 import { parse, parseAllDocuments } from "yaml"
 import { anvil } from "../support/anvil.ts"
-import { codeBlocks } from "../support/code-blocks.ts"
 import { THIEF } from "../support/constants.ts"
 import { startPagerDuty } from "../support/destinations/pagerduty.ts"
 import { graphql, graphqlData } from "../support/graphql.ts"
@@ -89,16 +88,14 @@ const systemd: System = (root) => {
   return { env: { ...own, ...inFile } }
 }
 
-/** The first commands of the page that contain a text. */
-const stepsWith = (text: string) =>
-  codeBlocks("sh").find(({ place, code }) => place.startsWith("docs/reference/containers.md") && code.includes(text))!
-    .code
+/** The first commands in the comment at the top of a file, which are its indented lines. */
+const stepsOf = (file: string) => /(?:^# {3}.*\n)+/m.exec(read(DEPLOY, file))![0].replaceAll(/^# {3}/gm, "")
 
 it.live.each([
-  ["docker compose", compose],
-  ["kubectl", kubernetes],
-  ["systemctl", systemd],
-] as const)("the steps for %s lead from init to a page", ([tool, system]) =>
+  ["compose.yaml", compose],
+  ["kubernetes.yaml", kubernetes],
+  ["blockwatcher.service", systemd],
+] as const)("the steps in %s lead from init to a page", ([file, system]) =>
   Effect.gen(function* () {
     const chain = yield* anvil()
     const contracts = new StandardContracts(chain)
@@ -128,7 +125,7 @@ it.live.each([
     cpSync(join(DEPLOY, "blockwatcher.service"), join(checkout, "deploy/blockwatcher.service"))
     mkdirSync(join(root, "etc/systemd/system"), { recursive: true })
     const database = yield* newDatabase
-    const script = PROGRAMS + within(root, stepsWith('echo "BLOCKWATCHER_API_TOKEN') + stepsWith(tool))
+    const script = PROGRAMS + within(root, stepsOf(file))
     const steps = yield* launchProgram(["sh", "-ec", script], {
       cwd: project,
       env: { CHECKOUT: checkout, DATABASE_URL: database },

@@ -143,7 +143,7 @@ it.live(
       yield* writeFiles(cwd, { "deposits.ts": SERVICE, "tsconfig.json": TSCONFIG })
       yield* succeed(cwd, ...TSC)
       yield* copyInto(cwd, programPath("mikro-orm-other"), "node_modules/@mikro-orm/core")
-      const page = readFileSync(join(root, "docs/reference/server.md"), "utf8")
+      const page = readFileSync(join(root, "docs/guides/deployment.md"), "utf8")
       assert.include((yield* run(cwd, ...TSC)).text, /the compiler reports "(.+)"/.exec(page)![1]!)
     }),
   900_000,

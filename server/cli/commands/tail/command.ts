@@ -21,7 +21,12 @@ export const tail = Command.make(
       Flag.withDefault(10),
     ),
     url: common.url,
-    json: Flag.Boolean("json").pipe(Flag.withDescription("Prints one JSON object per line."), Flag.withDefault(false)),
+    json: Flag.Boolean("json").pipe(
+      Flag.withDescription(
+        "Prints one JSON object per line. Its type is match, retracted, or reset after a restore from a backup.",
+      ),
+      Flag.withDefault(false),
+    ),
   },
   Effect.fnUntraced(function* (options) {
     // Loaded lazily to keep --help fast.

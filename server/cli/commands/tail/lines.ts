@@ -5,7 +5,7 @@ import { colour, severityColour } from "../../terminal/colours.ts"
 import { oneLine } from "../../terminal/table.ts"
 import type { Match } from "./queries.ts"
 
-/** What `tail --json` prints. */
+/** What `tail --json` prints for a match or retraction. For a reset, it prints the `ResetEvent`. */
 export interface Line {
   readonly type: "match" | "retracted"
   readonly id: string
