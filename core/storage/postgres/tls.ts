@@ -27,6 +27,10 @@ export const withoutTlsParameters = (url: string): string =>
 
 export const sslNegotiation = (address: URL): string | undefined => setting(address, "sslnegotiation")
 
+/**
+ * The mode that a URL asks for. Unlike in libpq, a URL that names a certificate or has `ssl=true` defaults to
+ * `verify-full` whatever `PGSSLMODE` says, and so does an unknown mode.
+ */
 export const sslMode = Effect.fnUntraced(function* (address: URL): Effect.fn.Return<SslMode> {
   if (hostOf(address).startsWith("/")) return "disable"
   const { searchParams } = address
