@@ -1,6 +1,7 @@
 import { seedShape } from "../../core/definitions/seeds/shapes.ts"
+import { EntryKeys, MonitorTest } from "../../core/model/monitor-test.ts"
 import { RESOURCE_KINDS } from "../../core/model/resource.ts"
-import type { Shape } from "../../core/plugin/config/json-schema.ts"
+import { jsonSchemaOf, type Shape } from "../../core/plugin/config/json-schema.ts"
 import { HEAD, rowsOf } from "./config-keys.ts"
 import { table } from "./table.ts"
 
@@ -24,9 +25,12 @@ const gateTable = ({ anyOf = [] }: Shape): string => {
   return table(HEAD.toSpliced(1, 0, "gates"), shared)
 }
 
-/** The tables of the keys of seed files, each with its name. */
+/** The tables of the keys of seed files and tests, each with its name. */
 export const resourceTables = (): Array<[string, string]> => [
   ...RESOURCE_KINDS.map((kind): [string, string] => [kind, keysTable(seedShape(kind))]),
   ["match", keysTable(seedShape("route").properties!["match"]!)],
   ["gate", gateTable(seedShape("monitor").properties!["gate"]!)],
+  ["watched-address", keysTable(seedShape("watch").properties!["addresses"]!.items as Shape)],
+  ["test", keysTable(jsonSchemaOf(MonitorTest) as Shape)],
+  ["test-entry", keysTable(jsonSchemaOf(EntryKeys) as Shape)],
 ]

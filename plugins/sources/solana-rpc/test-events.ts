@@ -49,7 +49,10 @@ const stepOf = (fields: Fields) => {
   }
 }
 
-/** Takes the balances of a test through the window of the selector. Of `balance` and `change`, one is enough. */
+/**
+ * Takes the balances of a test through the window of the selector. Of `balance` and `change`, one is enough, and the
+ * balance starts at 0. An entry with `change: 0` stands for the event that comes when the last loss leaves the window.
+ */
 const fundsFields = (selector: FundsSelector, fields: Fields, { written, earlier, time, primary }: Event): Fields => {
   const given = (key: string) => (written[key] === undefined ? undefined : (fields[key] as bigint))
   const last = earlier.at(-1)?.fields["balance"] as bigint | undefined
