@@ -6,7 +6,11 @@ export interface Cursor {
   readonly secondary: number
 }
 
-/** Says that a match of an `edge` or `absence` gate begins or ends an alert, or is a reminder of it. */
+/**
+ * Says that a match of an `edge` or `absence` gate begins or ends an alert, or is a reminder of it.
+ * A resolution is a match of its own, so it comes as an `apply`, not as a `revert`. An alert is open while you hold the
+ * match that fired it, and no resolution with the same `id`.
+ */
 export interface Alert {
   readonly status: "firing" | "resolved"
   /** The value of the gate's `by`; empty without one. */

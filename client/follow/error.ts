@@ -12,7 +12,10 @@ export class FollowError extends Error {
    * - `DISCONNECTED`, `UNAVAILABLE`, `STORAGE_UNAVAILABLE`: these are always retried, so only `onRetry` gets them.
    */
   readonly code: string
-  /** With `STALE_POSITION`: the position from which to go on, if you accept the gap. */
+  /**
+   * With `STALE_POSITION`: the position from which to go on, if you accept the gap. If a restored database lacks a network
+   * that you had followed, first create it again with its original start block, and undo all your matches from it.
+   */
   readonly oldest: string | undefined
 
   constructor(code: string, message: string, details: ErrorOptions & { readonly oldest?: string | undefined } = {}) {

@@ -7,6 +7,7 @@ export interface FeedOptions {
    * path.
    */
   readonly url: string | URL
+  /** An API token. The scope `read` is enough. */
   readonly token?: string | null | undefined
   /** The `position` of the last change that you processed, or "0" for the oldest that is kept. Without it, from now on. */
   readonly after?: string | null | undefined
@@ -14,14 +15,17 @@ export interface FeedOptions {
   readonly signal?: AbortSignal | undefined
   /** After how long a silent connection is replaced. The default is 30 seconds; the server pings every 12. */
   readonly timeoutMs?: number | undefined
-  /** Called for each connection, with the position from which it continues. */
+  /**
+   * Called for each connection, with the position from which it continues. If you start without `after`, save that
+   * position. Otherwise a restart before the first change misses what arrived in between.
+   */
   readonly onConnect?: ((position: string) => unknown) | undefined
   /**
    * Called before each new attempt, with the number of failures in a row. Throw to give up. The default logs a warning.
    * The wait is at most 3 seconds.
    */
   readonly onRetry?: ((error: FollowError, failures: number) => unknown) | undefined
-  /** Called if the monitor or network does not exist. The default throws. */
+  /** Called if a monitor or network that you name, or that the token lists, does not exist. The default throws. */
   readonly onWarning?: ((warning: Warning) => unknown) | undefined
 }
 

@@ -32,6 +32,9 @@ const turns = new WeakMap<Store, Promise<unknown>>()
  *
  * Rejects with a `ReceiveError`, or with the error of the store or of the connection.
  *
+ * If the server sends a match again, you may get a `revert` followed by a new `apply`. To give `match.event` the type
+ * of a typed monitor, call `receive<PayloadOf<typeof monitor>>(…)`.
+ *
  * @example
  * ```ts
  * import { createServer } from "node:http"

@@ -1,6 +1,9 @@
 import { ReceiveError } from "./error.ts"
 
-/** A Fetch `Request`, Node's request, or any object with the headers and the raw body as bytes or text. */
+/**
+ * A Fetch `Request`, Node's request, or any object with the headers and the raw body as bytes or text. In Express, give
+ * the route no body parser, or `express.raw({ type: "application/json" })`.
+ */
 export interface WebhookRequest {
   readonly headers:
     | { get(name: string): string | null }

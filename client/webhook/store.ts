@@ -2,7 +2,12 @@ import type { Cursor, Match } from "../change.ts"
 import type { Reset } from "./delivery.ts"
 import { ReceiveError } from "./error.ts"
 
-/** Where `receive` remembers what it has seen. A `Map` is a store. Both functions may return a promise. */
+/**
+ * Where `receive` remembers what it has seen. A `Map` is a store. Both functions may return a promise.
+ *
+ * It takes about 200 bytes for each match, and 500 for a payment. A value can contain whole matches, so do not limit its
+ * length. Never delete entries, because a match can be sent again at any time.
+ */
 export interface Store {
   /** Returns the text that was last set for the key, or else `undefined` or `null`. */
   get(key: string): unknown

@@ -4,8 +4,9 @@ import { it } from "@effect/vitest"
 import { Effect } from "effect"
 import { assert, beforeAll, describe } from "vitest"
 import manifest from "../../package.json" with { type: "json" }
+import { BOOKS, PRINT_CHANGES, SUBSCRIBER } from "../support/client-programs.ts"
 import { freePort } from "../support/free-port.ts"
-import { documented, LEDGER_SECRET, signed } from "../support/guide-receiver.ts"
+import { LEDGER_SECRET, signed } from "../support/guide-receiver.ts"
 import { listen } from "../support/listen.ts"
 import { programPath } from "../support/programs.ts"
 import { PATH, Project, root } from "./project.ts"
@@ -25,7 +26,9 @@ beforeAll(async () => {
   await project.run(["npm", "install", "--no-audit", "--engine-strict", checkout.path(tarball)], withNode20)
 })
 
-const UNDOCUMENTED: Record<string, string> = {
+const PROGRAMS: Record<string, string> = {
+  "books.ts": BOOKS,
+  "subscriber.ts": SUBSCRIBER,
   "page.ts": 'export { follow } from "blockwatcher-client"',
   "receiver.ts": `import type { IncomingMessage } from "node:http"
     import { receive } from "blockwatcher-client"
@@ -55,15 +58,15 @@ describe("the client's package, in an empty project under Node 20,", () => {
       options: { lib: ["es2023", "dom"], types: [], module: "preserve" },
     },
   ])("type-checks with only $types types", async ({ files, options }) => {
-    for (const file of files) project.write(file, UNDOCUMENTED[file] ?? documented(file))
+    for (const file of files) project.write(file, PROGRAMS[file]!)
     const compilerOptions = { module: "nodenext", strict: true, noEmit: true, allowImportingTsExtensions: true }
     project.write("tsconfig.json", JSON.stringify({ compilerOptions: { ...compilerOptions, ...options }, files }))
     assert.strictEqual(await project.run([join(root, "node_modules/.bin/tsc")]), "")
   })
 
-  it("runs the manual's receiver, which applies a match once, reverts it, and refuses a forgery", async () => {
+  it("runs a receiver, which applies a match once, reverts it, and refuses a forgery", async () => {
     const port = await freePort()
-    project.write("print-changes.mjs", documented("print-changes.mjs").replace("port: 9000", `port: ${port}`))
+    project.write("print-changes.mjs", PRINT_CHANGES.replace("port: 9000", `port: ${port}`))
     const receiver = project.start([node, "print-changes.mjs"], { SIGNING_SECRET: LEDGER_SECRET })
     await receiver.until(/listening/)
 

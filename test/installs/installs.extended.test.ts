@@ -302,14 +302,11 @@ describe("the documented program", () => {
 
   // The programs of a guide need each other, so test/manual/ runs them in the guide's order.
   // The exchanges need PostgreSQL and a bank, so test/examples/small-exchange.extended.test.ts runs them.
-  // The subscriber needs a server, so test/client/follow/follow.extended.test.ts runs it.
   // The deposit service prints nothing, so test/examples/deposit-service.extended.test.ts runs it.
   // The clients of graphql-ws need the demo, so four-ways.ts runs them.
   const standalone = PROGRAMS.filter(
-    ({ place, code, file }) =>
-      !place.startsWith("docs/guides/") &&
-      basename(file) !== "subscriber.ts" &&
-      !/BANK_URL = ""|export const addCustomer|"graphql-ws"/.test(code),
+    ({ place, code }) =>
+      !place.startsWith("docs/guides/") && !/BANK_URL = ""|export const addCustomer|"graphql-ws"/.test(code),
   )
 
   it.concurrent.for(standalone)("at $place runs", async ({ file, code }) => {

@@ -12,12 +12,12 @@ export const LEDGER_SECRET = `whsec_${Buffer.alloc(32, 7).toString("base64")}`
 
 const CLIENT = new URL("../../client/index.ts", import.meta.url).href
 
-/** The program of the manual whose first line names this file. */
-export const documented = (file: string): string =>
-  codeBlocks("js", "ts").find(({ code }) => code.startsWith(`// ${file}\n`))!.code
+/** Makes a program that imports the client run outside the checkout. */
+export const withCheckoutClient = (code: string): string => code.replace(/blockwatcher[/-]client/, CLIENT)
 
-/** A program of the manual, made to run outside the checkout. */
-export const printed = (file: string): string => documented(file).replace(/blockwatcher[/-]client/, CLIENT)
+/** The program of the manual whose first line names this file, made to run outside the checkout. */
+export const printed = (file: string): string =>
+  withCheckoutClient(codeBlocks("js", "ts").find(({ code }) => code.startsWith(`// ${file}\n`))!.code)
 
 const LEDGER = examplePath("webhook-ledger/ledger.js")
 
