@@ -34,6 +34,9 @@ export interface MessageAmount {
 /**
  * What a person is told about a match. Every text is one line of plain text, without control characters or changes of
  * direction. It may hold any other character, so whoever shows it in a markup language must escape it.
+ *
+ * Links and chat mentions in text from the chain are disabled, as in `evil[.]com`. A stored match keeps the wording that
+ * its monitor had at the time, but uses the network's present `names` and `explorer`.
  */
 export interface Message {
   readonly title: string

@@ -97,6 +97,11 @@ const wordAbsence = (
   }
 }
 
+/**
+ * Words the total of a `sum` gate. It is shown in whole tokens only if it certainly is an amount of one token: the
+ * selector has one signature, the gate's `of` is just the amount's field, and either the selector has one token or the
+ * gate's `by` is the token's address.
+ */
 const wordSum = ({ event, count = 1 }: Match, sum: bigint, anyGate: Gate | undefined, words: Words): WordedEvent => {
   // A total that is not above the limit is that of an earlier gate.
   const gate = anyGate?.type === "sum" && sum > BigInt(anyGate.above) ? anyGate : undefined

@@ -7,7 +7,7 @@
  * filters, and `units` and `date` format a value for people.
  *
  * For example, `"1500000" | units(6)` gives "1.5". Sorting "10" and "9" puts "9" first, although as text it would come
- * last.
+ * last. Only `groupby` still sorts amounts as text, and `pluralize` needs `int` before it.
  */
 import * as Predicate from "effect/Predicate"
 import { compare, entriesOf, isNumericText, numberOf } from "./compare.ts"
