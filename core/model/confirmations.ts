@@ -12,7 +12,11 @@ export const Confirmations = Schema.Union([
 ])
 export type Confirmations = typeof Confirmations.Type
 
-/** The confirmations that a sink or an action waits for: one value for all networks, or one for each network's id. */
+/**
+ * The confirmations that a sink or an action waits for: one value for all networks, or one for each network's id. It
+ * may exceed the network's `journal_depth`. A digest waits for its newest match. The reminders and the resolution of an
+ * alert wait too, so an update can arrive after the resolution. Nothing is released while the network is paused.
+ */
 export const DeclaredConfirmations = Schema.Union([
   Confirmations,
   Schema.Record(Schema.String, Confirmations).check(

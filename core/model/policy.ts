@@ -78,6 +78,9 @@ export type Throttle = typeof Throttle.Type
 /**
  * Collects matches into a digest until it has `maxBatch` of them or `windowMs` have passed since the first. The upper
  * bounds limit an open digest's memory and how long it delays the checkpoint.
+ *
+ * A gate's digest is delivered as it is, and is not merged with other matches. If a reorg removes a match before its
+ * digest is sent, the sink gets neither the match nor a retraction.
  */
 export const Aggregate = Schema.Struct({
   windowMs: msUpTo(86_400_000, "one day")

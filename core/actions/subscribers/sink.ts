@@ -115,7 +115,10 @@ const termsOn = (network: string, actions: ReadonlyArray<Subscriber>): EventTerm
   }
 }
 
-/** Makes the stand-in of a process without actions. */
+/**
+ * Makes the stand-in of a process without actions or a `service`. It queues matches for the actions of other processes.
+ * If a monitor lists this sink but no action subscribes to it, the network waits.
+ */
 const makeStandIn = (storage: Storage["Service"], plugins: Plugins["Service"], others: OtherProcesses): StandIn => {
   let monitors: ReadonlySet<string> = new Set()
   return {

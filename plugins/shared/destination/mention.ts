@@ -1,4 +1,7 @@
-/* The key `mention` of a chat: whom a message notifies, by severity. */
+/*
+ * The key `mention` of a chat: whom a message notifies, by severity. Matches, reminders and reports of faults get the
+ * mentions. Tests, resolutions and retractions do not.
+ */
 import { Effect, Schema } from "effect"
 import { PluginRefused, Severity } from "../../../core/plugin/index.ts"
 import { type Check, resolveSettings } from "./settings.ts"

@@ -9,6 +9,9 @@
  *
  * For example, a match is posted as message 17, and a reorg retracts it. Message 17 is edited to say so, and gets a
  * short reply. If 30 new matches go out together, they become one combined message, and the sink then pauses for 1 s.
+ *
+ * A combined message is never edited, so a correction of one of its matches is a new message. After a crash or a
+ * timeout, a message can be posted twice, and a later correction then changes only the second copy.
  */
 import { Array, Clock, Effect, type Schema } from "effect"
 import type { Delivery, DeliveryError, DeliveryItem, Json, Sink, SinkCheck } from "../../../core/plugin/index.ts"

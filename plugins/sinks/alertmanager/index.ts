@@ -8,6 +8,15 @@ export type AlertmanagerConfig = Input<typeof Config.Encoded>
 /**
  * Posts each match or alert to every member of an Alertmanager cluster, and ends it when that is retracted or resolved.
  *
+ * In the name of a monitor's label, characters that Alertmanager does not allow become `_`. If the name is already
+ * taken, as `severity` is, it gets the prefix `exported_`.
+ *
+ * Each field of the message adds an annotation `field_NAME`, and each link adds `NAME_url`, with the link's name in
+ * lower case. An alert that has ended has the annotation `resolution`.
+ *
+ * Alertmanager has no resolve button. To end an alert by hand, find it by its label `alert_id`, and post its labels to
+ * `/api/v2/alerts` with an `endsAt` in the past.
+ *
  * @example
  * ```ts
  * import { defineSink } from "blockwatcher"

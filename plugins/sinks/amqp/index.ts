@@ -8,6 +8,11 @@ export type AmqpConfig = Input<typeof Config.Encoded>
 /**
  * Publishes to an exchange of RabbitMQ, or of another broker of AMQP 0-9-1 with publisher confirms.
  *
+ * Declare the exchange, the queue and their binding yourself, so the sink's user needs only write permission. If
+ * neither `username` nor the URL names a user, the sink logs in with the certificate in `tls.cert`, or else as `guest`.
+ *
+ * Messages are persistent. Each has the properties `message_id` and `type`, and the header `network`.
+ *
  * @example
  * ```ts
  * import { Config } from "effect"

@@ -4,7 +4,7 @@ const Text = Schema.optionalKey(Schema.NullOr(Schema.String))
 
 const OAuth2 = Schema.Struct({
   token_url: Schema.String.annotateKey({ description: "The provider's token endpoint." }),
-  client_id: Schema.String.annotateKey({ description: "The id of the registered app." }),
+  client_id: Schema.String.annotateKey({ description: "The ID of the registered app." }),
   client_secret: Schema.String.annotateKey({ description: "The app's secret." }),
   refresh_token: Text.annotateKey({
     description: "A user's grant, as for Google. Without it, the app logs in as itself.",

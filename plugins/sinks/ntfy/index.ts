@@ -8,6 +8,8 @@ export type NtfyConfig = Input<typeof Config.Encoded>
 /**
  * Publishes to an ntfy topic. A retraction or resolution replaces its notification.
  *
+ * That includes the resolution of an alert about a loss of funds, whose incident a pager would keep open.
+ *
  * @example
  * ```ts
  * import { Config } from "effect"

@@ -8,6 +8,8 @@ export type PagerDutyConfig = Input<typeof Config.Encoded>
 /**
  * Opens a PagerDuty incident for each match or alert, and resolves it when that is retracted or resolved.
  *
+ * An alert's ID is the `dedup_key` of its incident.
+ *
  * @example
  * ```ts
  * import { Config } from "effect"

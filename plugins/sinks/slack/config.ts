@@ -8,7 +8,7 @@ const MISSING = "missing; give token and channel, or the url of an incoming webh
 export const Config = Schema.Struct({
   url: Text.annotateKey({ description: "The URL of an incoming webhook, instead of token and channel." }),
   token: Text.annotateKey({ description: "The app's bot token. It needs the scope chat:write." }),
-  channel: Text.annotateKey({ description: "The channel that the app posts to: its id, or #name." }),
+  channel: Text.annotateKey({ description: "The channel that the app posts to: its ID, or #name." }),
   mention: mentionKey("<!channel>, <!here>, <@MEMBER_ID> or <!subteam^GROUP_ID>"),
   api_url: Text.annotateKey({ description: "The base URL of the API; https://slack.com/api by default." }),
 }).check(

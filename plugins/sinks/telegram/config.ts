@@ -5,7 +5,7 @@ const Id = Schema.Union([Schema.String, Schema.Int])
 
 export const Config = Schema.Struct({
   token: Schema.String.annotateKey({ description: "The bot's token, from BotFather." }),
-  chat_id: Id.annotateKey({ description: "The id of the chat, or @name of a public channel." }),
+  chat_id: Id.annotateKey({ description: "The ID of the chat, or @name of a public channel." }),
   thread_id: Schema.optionalKey(Schema.NullOr(Id)).annotateKey({
     description: "The topic, in a group that has topics.",
   }),

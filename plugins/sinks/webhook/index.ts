@@ -40,6 +40,12 @@ export type WebhookConfig = Input<typeof Config.Encoded>
  * After a restore, a match comes again with a new key, and a delayed match can arrive after its own retraction. Use
  * `receive` from `blockwatcher/client`, or follow the rules in docs/reference/guarantees.md.
  *
+ * When a dead letter is replayed, its requests have the header `blockwatcher-attempt`, a random ID that all attempts of
+ * that replay share. If traces are exported, each request also has `traceparent`.
+ *
+ * Unlike a sink's `throttle`, `rate_limit` counts every request, including failed attempts and retractions. Each server
+ * counts only its own requests.
+ *
  * @example
  * ```ts
  * import { Config } from "effect"

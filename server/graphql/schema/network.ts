@@ -189,7 +189,7 @@ mutation("deleteNetwork", {
   type: "Boolean",
   description:
     "Deletes a network. CONFLICT while monitors use it. Also CONFLICT while it has a backlog, unless `discard` " +
-    "is set.",
+    "is set. Actions get no more retractions of its matches.",
   args: {
     id: arg.id({ description: "The network's id." }),
     discard: arg.boolean(DISCARD),

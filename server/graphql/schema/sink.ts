@@ -245,7 +245,9 @@ const SinkCheckType = builder.objectRef<SinkCheck>("SinkCheck").implement({
 mutation("checkSink", {
   scope: "operate",
   type: SinkCheckType,
-  description: "Asks a sink's service whether it accepts the credentials, without posting.",
+  description:
+    "Asks a sink's service whether it accepts the credentials, without posting. A broker is also asked whether the " +
+    "target exists. That does not always prove that posting works, so send a destination `testSink` too.",
   args: { id: arg.id({ description: "The sink's id." }) },
   resolve: ({ id }) => Resources.use((resources) => resources.checkSink(id)),
 })
