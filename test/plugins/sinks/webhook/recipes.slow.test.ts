@@ -221,6 +221,14 @@ describe("the stored recipes", () => {
   )
 })
 
+it.effect.each([
+  { value: "-2000000", source: "{{ event.args.value | abs | units(6) }}", result: "2" },
+  { value: "9000000", source: "{{ event.args.value | units(6) < 10 }}", result: "true" },
+  { value: "9", source: '{{ [event.args.value, "10"] | max }}', result: "10" },
+])("reads an amount as a number in $source", ({ value, source, result }) =>
+  Effect.map(rendered(source, { value }), (text) => assert.strictEqual(text, result)),
+)
+
 describe("the page on templates", () => {
   it.effect("shows the results that its examples give", () =>
     Effect.gen(function* () {
