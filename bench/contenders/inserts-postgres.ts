@@ -41,7 +41,7 @@ const insertAll = Effect.fnUntraced(function* ({ from, database }: InsertsTask) 
   const matches = yield* readTable(source, "matches", "pk")
   const deliveries = yield* readTable(source, "deliveries", "seq")
   const session = yield* sessionAt(database)
-  const insert = `WITH minted AS (${matches.insert(0)}) ${deliveries.insert(matches.width)}`
+  const insert = `WITH committed AS (${matches.insert(0)}) ${deliveries.insert(matches.width)}`
   const read = startClock()
   for (const [i, columns] of matches.groups.entries())
     yield* session.run(insert, [...columns, ...deliveries.groups[i]!])

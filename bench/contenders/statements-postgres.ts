@@ -118,7 +118,7 @@ const statementsOf = (newest: number): Readonly<Record<string, readonly [string,
   ]
   return {
     network: [networkSql.pipeline.postgres, () => ["net"]],
-    mint: [
+    commit: [
       sql.addMatches,
       (i) => [
         "net",

@@ -29,7 +29,7 @@ export interface HitRange {
    * For a `sum` gate: how far the new hits stay below its limit. The stored hits may be left out if their amounts add
    * up to no more than this.
    */
-  readonly room: bigint | null
+  readonly remaining: bigint | null
 }
 
 export interface BulkInserts {

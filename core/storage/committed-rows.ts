@@ -34,24 +34,24 @@ export interface RowCounts {
   readonly delivery: number
   readonly died: number
   /** How many feed positions the rows need. */
-  readonly shown: number
+  readonly published: number
 }
 
-const isShown = ({ failure, isUnsilenced }: NewMatch): boolean => failure === undefined && isUnsilenced !== true
+const isPublished = ({ failure, isUnsilenced }: NewMatch): boolean => failure === undefined && isUnsilenced !== true
 
 export const countRows = (emissions: ReadonlyArray<Emission>): RowCounts => {
   let match = 0
   let delivery = 0
   let died = 0
-  let shown = 0
+  let published = 0
   for (const { members, sinks } of emissions) {
     const first = members[0]!
     if (first.pk === undefined) match += members.length
     delivery += members.length * (sinks.length + (first.match.silenced?.length ?? 0))
-    if (isShown(first.match)) shown += members.length
+    if (isPublished(first.match)) published += members.length
     if (first.match.failure !== undefined) died += sinks.length
   }
-  return { match, delivery, died, shown }
+  return { match, delivery, died, published }
 }
 
 /** Returns the next number of each kind. */
@@ -108,7 +108,7 @@ export const rowsOf = (
     const first = matches.length
     for (const { match, life, pk } of members) {
       if (pk !== undefined) continue
-      const position = isShown(match) ? next.shown() : null
+      const position = isPublished(match) ? next.published() : null
       matches.push({ match, life, pk: next.match(), position, emission, kept })
     }
     for (const sink of members[0]!.match.silenced ?? NONE) {

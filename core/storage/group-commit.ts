@@ -41,7 +41,7 @@ export const makeGroupCommit = Effect.fnUntraced(function* <W, E>(options: {
   const queues = new Map<string, Array<Entry<W, E>>>()
   // A counter and a latch cost less per write than a semaphore.
   let size = 0
-  const hasRoom = Latch.makeUnsafe(true)
+  const hasCapacity = Latch.makeUnsafe(true)
   const writers = yield* FiberSet.make<void>()
   const fork = yield* FiberSet.runtime(writers)()
   let closed = false
@@ -78,7 +78,7 @@ export const makeGroupCommit = Effect.fnUntraced(function* <W, E>(options: {
       if (alone > 0) alone--
       size -= result.exits.length
       queue.splice(0, result.exits.length).forEach(({ done }, i) => Deferred.doneUnsafe(done, result.exits[i]!))
-      if (size <= CAPACITY / 2) hasRoom.openUnsafe()
+      if (size <= CAPACITY / 2) hasCapacity.openUnsafe()
     }
     queues.delete(key)
   })
@@ -86,7 +86,7 @@ export const makeGroupCommit = Effect.fnUntraced(function* <W, E>(options: {
   const enqueue = (entry: Entry<W, E>, key: string): void => {
     const queue = queues.get(key) ?? []
     queue.push(entry)
-    if (++size >= CAPACITY) hasRoom.closeUnsafe()
+    if (++size >= CAPACITY) hasCapacity.closeUnsafe()
     if (queues.has(key)) return
     queues.set(key, queue)
     fork(commitQueue(queue, key))
@@ -95,7 +95,7 @@ export const makeGroupCommit = Effect.fnUntraced(function* <W, E>(options: {
   const submit = (entry: Entry<W, E>, key: string): Effect.Effect<unknown, E> =>
     Effect.suspend(() => {
       if (closed) return Effect.fail(options.closedError(entry.write))
-      if (!hasRoom.isOpen()) return Effect.andThen(hasRoom.await, submit(entry, key))
+      if (!hasCapacity.isOpen()) return Effect.andThen(hasCapacity.await, submit(entry, key))
       enqueue(entry, key)
       return Deferred.await(entry.done)
     })

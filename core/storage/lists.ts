@@ -80,15 +80,15 @@ const fixedMarker = (em: EntityManager) => {
    * The last committed primary of each network. It is read once, so that both halves of a move count from the same
    * primary.
    */
-  const mintedOf = new Map<string, number>()
+  const committedOf = new Map<string, number>()
   return async (network: string, head: number, seq: number) => {
-    if (!mintedOf.has(network)) {
+    if (!committedOf.has(network)) {
       const [row] = await select(em, "SELECT minted_primary FROM pipelines WHERE network = ?", network)
-      mintedOf.set(network, Number(row?.["minted_primary"] ?? -1))
+      committedOf.set(network, Number(row?.["minted_primary"] ?? -1))
     }
-    const minted = mintedOf.get(network)!
-    const from = Math.max(head, minted) + 1
-    await execute(em, FIXED_MARK, from, minted, network, seq, "add")
+    const committed = committedOf.get(network)!
+    const from = Math.max(head, committed) + 1
+    await execute(em, FIXED_MARK, from, committed, network, seq, "add")
     await execute(em, FIXED_MARK, from + 1, from, network, seq, "remove")
   }
 }

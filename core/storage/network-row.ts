@@ -24,8 +24,8 @@ export interface Owner {
 export interface NetworkProgress {
   readonly network: string
   /** The cursor of the last stored batch. Null until the start is resolved. */
-  readonly minted: Cursor | null
-  /** The cursor at or before which everything is finished. It is never after `minted`. */
+  readonly committed: Cursor | null
+  /** The cursor at or before which everything is finished. It is never after `committed`. */
   readonly checkpoint: Cursor | null
   /** When the checkpoint was written, in ms. */
   readonly checkpointAt: number
@@ -65,8 +65,8 @@ export const NETWORK_FIELDS = [
   "deleted",
   "leaseOwner",
   "leaseUntil",
-  "mintedPrimary",
-  "mintedSecondary",
+  "committedPrimary",
+  "committedSecondary",
   "checkpointPrimary",
   "checkpointSecondary",
   "checkpointAt",
@@ -92,7 +92,7 @@ export class NetworkRow {
   deleted: boolean
   leaseOwner: string | null
   leaseUntil: number
-  minted: Cursor | null
+  committed: Cursor | null
   checkpoint: Cursor | null
   checkpointAt: number
   feedPosition: number
@@ -113,7 +113,7 @@ export class NetworkRow {
     this.deleted = row.deleted === 1
     this.leaseOwner = row.leaseOwner
     this.leaseUntil = row.leaseUntil
-    this.minted = cursorOf(row.mintedPrimary, row.mintedSecondary)
+    this.committed = cursorOf(row.committedPrimary, row.committedSecondary)
     this.checkpoint = cursorOf(row.checkpointPrimary, row.checkpointSecondary)
     this.checkpointAt = row.checkpointAt
     this.feedPosition = row.feedPosition
@@ -132,8 +132,8 @@ export class NetworkRow {
       deleted: 0,
       leaseOwner: null,
       leaseUntil: 0,
-      mintedPrimary: null,
-      mintedSecondary: null,
+      committedPrimary: null,
+      committedSecondary: null,
       checkpointPrimary: null,
       checkpointSecondary: null,
       checkpointAt: 0,
@@ -155,8 +155,8 @@ export class NetworkRow {
       deleted: this.deleted ? 1 : 0,
       leaseOwner: this.leaseOwner,
       leaseUntil: this.leaseUntil,
-      mintedPrimary: this.minted?.primary ?? null,
-      mintedSecondary: this.minted?.secondary ?? null,
+      committedPrimary: this.committed?.primary ?? null,
+      committedSecondary: this.committed?.secondary ?? null,
       checkpointPrimary: this.checkpoint?.primary ?? null,
       checkpointSecondary: this.checkpoint?.secondary ?? null,
       checkpointAt: this.checkpointAt,
@@ -175,8 +175,8 @@ export class NetworkRow {
   /** The network's progress, or null if it is deleted. */
   get progress(): NetworkProgress | null {
     if (this.deleted) return null
-    const { id: network, minted, checkpoint, checkpointAt, feedPosition, start, paused } = this
-    return { network, minted, checkpoint, checkpointAt, feedPosition, start, paused }
+    const { id: network, committed, checkpoint, checkpointAt, feedPosition, start, paused } = this
+    return { network, committed, checkpoint, checkpointAt, feedPosition, start, paused }
   }
 
   /** The life of a match that has no row. In a journal gap, it is higher than any life that may have been pruned. */
@@ -236,7 +236,7 @@ export class NetworkRow {
 
   /** Stores the resolved start, unless there is one. */
   begin(start: Cursor, now: number): void {
-    if (this.minted !== null) return
+    if (this.committed !== null) return
     this.start = start
     this.advanceCommitted(start)
     this.advanceCheckpoint(start, now)
@@ -245,7 +245,7 @@ export class NetworkRow {
   /** Replaces the start of a network that never advanced from it. Returns whether it did. */
   replaceStart(start: Cursor, now: number): boolean {
     if (!this.#isUnread) return false
-    this.minted = null
+    this.committed = null
     this.checkpoint = null
     this.highPrimary = null
     this.begin(start, now)
@@ -264,7 +264,9 @@ export class NetworkRow {
   }
 
   get #isUnread(): boolean {
-    return this.start !== null && this.minted !== null && !isAfter(this.minted, this.start) && this.invalidations === 0
+    return (
+      this.start !== null && this.committed !== null && !isAfter(this.committed, this.start) && this.invalidations === 0
+    )
   }
 
   /**
@@ -289,15 +291,15 @@ export class NetworkRow {
   }
 
   advanceCommitted(to: Cursor): void {
-    if (this.minted !== null && !isAfter(to, this.minted)) return
-    this.minted = to
+    if (this.committed !== null && !isAfter(to, this.committed)) return
+    this.committed = to
     this.dirty = true
   }
 
-  /** Moves the checkpoint forward, at most to `minted`. */
+  /** Moves the checkpoint forward, at most to `committed`. */
   advanceCheckpoint(to: Cursor, now: number): void {
-    if (this.minted === null) return
-    const target = isAfter(to, this.minted) ? this.minted : to
+    if (this.committed === null) return
+    const target = isAfter(to, this.committed) ? this.committed : to
     if (this.checkpoint !== null && !isAfter(target, this.checkpoint)) return
     this.checkpoint = target
     this.checkpointAt = now
@@ -320,7 +322,7 @@ export class NetworkRow {
     const target = this.start !== null && isAfter(this.start, from) ? this.start : from
     const moved = this.#moveBack(target, now)
     this.invalidations++
-    return { to: this.minted, moved, gap, target }
+    return { to: this.committed, moved, gap, target }
   }
 
   /** Moves the cursors back to `to`. Returns whether the checkpoint moved. */
@@ -330,7 +332,7 @@ export class NetworkRow {
       this.checkpoint = to
       this.checkpointAt = now
     }
-    if (this.minted !== null && isAfter(this.minted, to)) this.minted = to
+    if (this.committed !== null && isAfter(this.committed, to)) this.committed = to
     this.dirty = true
     return moved
   }

@@ -60,7 +60,7 @@ export class Driver {
       mine(simulation, this.#random, blocks)
       if (takesBack && i === 1 && !hasFired())
         happen(simulation, this.#random, { _tag: "Reorg", depth: 3, longer: 1, same: false })
-      yield* waitWhile(() => !hasFired() && simulation.minted < simulation.confirmed.number, this.#noticeMs)
+      yield* waitWhile(() => !hasFired() && simulation.committed < simulation.confirmed.number, this.#noticeMs)
     }
     yield* comesTrue(
       Effect.suspend(() => (hasFired() ? Effect.succeed(true) : isQuiet(simulation, this.life))),
@@ -81,7 +81,7 @@ export class Driver {
     if (simulation.providers === null) return
     if (isDone) yield* findLate(simulation, this.life)
     // One node is always healthy, but sinks may need longer.
-    else if (simulation.minted < simulation.confirmed.number)
+    else if (simulation.committed < simulation.confirmed.number)
       simulation.violation(
         `is not current although a node is well: ${yield* unrest(simulation, this.life)}, while ${simulation.providers.wrong}`,
       )
@@ -119,7 +119,7 @@ export class Driver {
     yield* this.life.bury
     simulation.points.arm({ ...trigger, passing: 1 }, (life) => life.die())
     yield* this.start
-    yield* waitWhile(() => !this.life.isOver && simulation.minted < simulation.confirmed.number, PATIENCE_MS.trigger)
+    yield* waitWhile(() => !this.life.isOver && simulation.committed < simulation.confirmed.number, PATIENCE_MS.trigger)
     simulation.points.disarm()
   })
 
@@ -267,7 +267,7 @@ export class Driver {
     if (isGone) simulation.gone.add(sink)
     else yield* this.change("pause the sink", ({ resources }) => resources.pauseSink(sink))
     mine(simulation, this.#random, this.#random.between(1, 6))
-    yield* waitWhile(() => simulation.minted < simulation.confirmed.number, this.#noticeMs)
+    yield* waitWhile(() => simulation.committed < simulation.confirmed.number, this.#noticeMs)
     yield* this.#chain(meanwhile)
     simulation.gone.delete(sink)
     // This takes effect at once in memory, and is stored a little later.
@@ -323,7 +323,7 @@ export class Driver {
     }
     if (event.change !== "edit") {
       mine(this.#simulation, this.#random, this.#random.between(1, 5))
-      yield* waitWhile(() => this.#simulation.minted < this.#simulation.confirmed.number, this.#noticeMs)
+      yield* waitWhile(() => this.#simulation.committed < this.#simulation.confirmed.number, this.#noticeMs)
     }
     yield* this.change("put the monitor", ({ resources }) => resources.putMonitor(monitorDefinition(setup)))
   })

@@ -100,7 +100,7 @@ const hastyCheckpoint: Mutant = {
   shows: /is sent, behind the checkpoint/,
   storage: ({ checkpoint, pipeline }) => ({
     checkpoint: (owner, cursor) =>
-      Effect.flatMap(pipeline(owner.network), (row) => checkpoint(owner, row?.minted ?? cursor)),
+      Effect.flatMap(pipeline(owner.network), (row) => checkpoint(owner, row?.committed ?? cursor)),
   }),
 }
 
@@ -133,7 +133,7 @@ const oneLife: Mutant = {
     const firstLife = <R extends { readonly life: number }>(row: R): R => ({ ...row, life: 1 })
     return {
       mint: (owner, input) =>
-        Effect.map(mint(owner, input), (minted) => ({ ...minted, rows: minted.rows.map(firstLife) })),
+        Effect.map(mint(owner, input), (committed) => ({ ...committed, rows: committed.rows.map(firstLife) })),
       owed: (network, sink, page) => Effect.map(owed(network, sink, page), (rows) => rows.map(firstLife)),
     }
   },

@@ -92,7 +92,7 @@ export class Simulation {
   /** Who claimed it last. */
   owner: Life | null = null
   /** How far the chain was committed. */
-  minted = 0
+  committed = 0
   /** Sinks whose receiver answers that it is gone. */
   readonly gone = new Set<string>()
   /** Hits whose dead letter was discarded, as `<sink> <key>`. The receiver may or may not hold them. */

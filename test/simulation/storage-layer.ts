@@ -124,7 +124,7 @@ export const simulatedStorage = (real: Service, life: Life, simulation: Simulati
     mint: (owner, input) =>
       Effect.tap(wrapped.mint(owner, input), () =>
         Effect.sync(() => {
-          simulation.minted = input.upTo.primary
+          simulation.committed = input.upTo.primary
         }),
       ),
     rewind: (owner, depth) =>
@@ -135,7 +135,7 @@ export const simulatedStorage = (real: Service, life: Life, simulation: Simulati
             simulation.rewinding,
             Effect.sync(() => {
               if (rewound.to !== null) {
-                simulation.minted = rewound.to.primary
+                simulation.committed = rewound.to.primary
                 simulation.takenBack.rewindEnds(rewound.to.primary)
               }
               // Retractions to a paused sink became dead letters, so its receiver does not see the rollback.

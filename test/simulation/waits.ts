@@ -57,7 +57,7 @@ export const isQuiet = (simulation: Simulation, life: Life): Effect.Effect<boole
 /** Waits until a runtime is quiet, for as long as it reads new blocks or emits deferred events that it had not before. */
 export const becomesQuiet = (simulation: Simulation, life: Life): Effect.Effect<boolean> => {
   const left = () =>
-    Math.max(0, simulation.confirmed.number - simulation.minted) - (simulation.rules?.released.size ?? 0)
+    Math.max(0, simulation.confirmed.number - simulation.committed) - (simulation.rules?.released.size ?? 0)
   return waitAsItFalls(isQuiet(simulation, life), left, quietMs(simulation))
 }
 
@@ -69,7 +69,9 @@ export const hasLooked = (life: Life): Effect.Effect<boolean> =>
     if (storage === null) return false
     if ((yield* storage.invalidation(NETWORK)) !== null) return true
     const before = yield* storage.pipeline(NETWORK)
-    return before !== null && before.minted !== null && before.minted.primary > (before.checkpoint?.primary ?? 0) + 20
+    return (
+      before !== null && before.committed !== null && before.committed.primary > (before.checkpoint?.primary ?? 0) + 20
+    )
   }).pipe(Effect.orElseSucceed(() => false))
 
 /** Why a runtime is not finished yet. */
@@ -79,8 +81,8 @@ export const unrest = (simulation: Simulation, life: Life): Effect.Effect<string
     if (life.isOver || storage === null || parts === null) return "it does not run"
     const head = simulation.confirmed
     const pipeline = yield* storage.pipeline(NETWORK)
-    if (pipeline?.minted?.primary !== head.number || pipeline.checkpoint?.primary !== head.number) {
-      return `minted ${pipeline?.minted?.primary}, checkpoint ${pipeline?.checkpoint?.primary} of ${head.number}`
+    if (pipeline?.committed?.primary !== head.number || pipeline.checkpoint?.primary !== head.number) {
+      return `committed ${pipeline?.committed?.primary}, checkpoint ${pipeline?.checkpoint?.primary} of ${head.number}`
     }
     const [newest] = yield* storage.anchors(NETWORK, head.number, 1)
     if (newest?.hash !== head.hash) return `the newest block is ${newest?.hash}, not ${head.hash}`

@@ -45,8 +45,8 @@ export const waitForBlock = (
 ): Effect.Effect<void> => {
   const isRead = Effect.gen(function* () {
     if (checkpointOf(yield* networkNow(runtime, id)) >= block) return true
-    const minted = (yield* storage.pipeline(id))?.minted
-    if (minted == null || compareCursors(minted, endOf(block)) < 0) return false
+    const committed = (yield* storage.pipeline(id))?.committed
+    if (committed == null || compareCursors(committed, endOf(block)) < 0) return false
     const records = yield* storage.records(id, { after: { key: DEFERRED, value: "" }, limit: 1 })
     return records[0]?.key === DEFERRED && (yield* storage.openSlots(id)).length === 0
   })

@@ -22,8 +22,8 @@ const TIMEOUT_MS = 1_200_000
 const IDLE = "idle"
 
 /** The moments that each sample passes before it is committed, and from then on. */
-const UNMINTED = ["putAnswers:before", "putAnswers:after", "mint:before"]
-const MINTED = ["mint:after", IDLE]
+const UNCOMMITTED = ["putAnswers:before", "putAnswers:after", "mint:before"]
+const COMMITTED = ["mint:after", IDLE]
 
 const FIRES = 3
 
@@ -45,7 +45,7 @@ const resourcesOf = (url: string, receiver: Receiver) => ({
 })
 
 /** Reads only, so that the next server finds the files as the kill left them. */
-const mintedBlockIn = (path: string) => {
+const committedBlockIn = (path: string) => {
   using database = new DatabaseSync(path, { readOnly: true })
   return database.prepare("SELECT minted_primary AS block FROM pipelines WHERE minted_secondary > 0").get()?.["block"]
 }
@@ -112,8 +112,8 @@ const killInEveryGap = Effect.fnUntraced(function* (
     }
     assert.strictEqual(yield* server.ended, "SIGKILL")
     // The next process commits this sample, so the gap after it needs a kill of its own.
-    if (mintedBlockIn(path) !== block) yield* (yield* start).kill
-    assert.strictEqual(mintedBlockIn(path), block)
+    if (committedBlockIn(path) !== block) yield* (yield* start).kill
+    assert.strictEqual(committedBlockIn(path), block)
   }
   chain.mine(1)
   yield* runToEnd(node.url, receiver, last, path)
@@ -131,11 +131,11 @@ const killInEveryGap = Effect.fnUntraced(function* (
 
 /**
  * Kills after the firing match is sent, so it is sent twice, and before the resolving one is sent. Only every 11th sample
- * is killed unminted, because that costs a second start.
+ * is killed uncommitted, because that costs a second start.
  */
 const inTurn = (block: number, isMatch: boolean): string => {
   if (isMatch) return block === FIRES ? "deliver:after" : "deliver:before"
-  return block % 11 === 0 ? UNMINTED[block % UNMINTED.length]! : MINTED[block % MINTED.length]!
+  return block % 11 === 0 ? UNCOMMITTED[block % UNCOMMITTED.length]! : COMMITTED[block % COMMITTED.length]!
 }
 
 /** Further kill points: when it fires, and when it resolves. Other samples have no delivery. */

@@ -7,18 +7,18 @@ it.live(
   "a consumer of Kafka holds the canonical chain through cut connections, refusals, SIGKILLs and reorganisations",
   () =>
     Effect.gen(function* () {
-      let room = Infinity
+      let capacity = Infinity
       const topic = yield* startTopic(yield* startMockCluster, {
         onProduce: ({ records }) => {
-          if (records > room) return "NOT_ENOUGH_REPLICAS"
-          room -= records
+          if (records > capacity) return "NOT_ENOUGH_REPLICAS"
+          capacity -= records
           return undefined
         },
       })
       yield* survivesFaults({
         ...topic,
         sink: { module: "kafka", config: topic.config },
-        fill: (messages) => Effect.sync(() => void (room = messages ?? Infinity)),
+        fill: (messages) => Effect.sync(() => void (capacity = messages ?? Infinity)),
       })
     }),
   120_000,

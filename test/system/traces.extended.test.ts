@@ -85,9 +85,9 @@ describe("traces of a server", () => {
             attempt.attributes["blockwatcher.delivery.id"],
             receiver.requests[i]!.headers["idempotency-key"],
           )
-          const mint = parentOf(attempt)
-          assert.deepStrictEqual([mint.name, mint.attributes["blockwatcher.matches"]], ["mint", 2])
-          const match = parentOf(mint)
+          const commit = parentOf(attempt)
+          assert.deepStrictEqual([commit.name, commit.attributes["blockwatcher.matches"]], ["mint", 2])
+          const match = parentOf(commit)
           assert.deepStrictEqual([match.name, match.attributes["blockwatcher.events"]], ["match", 2])
           const read = parentOf(match)
           assert.strictEqual(read.name, "read blocks")

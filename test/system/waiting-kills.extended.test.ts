@@ -180,7 +180,7 @@ it.live("a timelock's calls are told once, wherever the server is killed between
     yield* harness.settle
     yield* expect(gone.id, "warning resolved")
 
-    // The block is committed first. The call is then judged in the background, and its match is minted late.
+    // The block is committed first. The call is then judged in the background, and its match is committed late.
     const points = ["mint:after", "mintLate:before", "mintLate:after", "deliver:before", "deliver:after"]
     for (const [i, point] of points.entries()) {
       yield* harness.incidents(1 + i, 1 + i)

@@ -68,7 +68,7 @@ export const notesOfDeleted = Effect.fnUntraced(function* (parts: MoveParts, ids
     if (yield* wasRecreated(parts, id)) continue
     const network = parts.catalog.networks.get(id)?.definition
     const chain = network && (yield* findChain(parts, network))
-    const readTo = chain === undefined ? null : (yield* parts.storage.pipeline(id))?.minted
+    const readTo = chain === undefined ? null : (yield* parts.storage.pipeline(id))?.committed
     if (readTo != null) records.push(deletedNetworkRecord(id, { module: network!.module, chain: chain!, readTo }))
   }
   return records

@@ -26,8 +26,8 @@ export const findInheritances = Effect.fnUntraced(function* (parts: MoveParts, a
     for (const from of new Set([...own.flatMap(({ leaves }) => leaves), ...catalog.networks.keys()])) {
       const other = catalog.networks.get(from)!.definition
       if (!areSiblings(plugins, network, other) || (yield* findChain(parts, other)) !== chain) continue
-      const minted = (yield* storage.pipeline(from))?.minted
-      for (const list of lists) found.push({ list, from, to: network.id, next: minted ? nextOf(minted) : 0 })
+      const committed = (yield* storage.pipeline(from))?.committed
+      for (const list of lists) found.push({ list, from, to: network.id, next: committed ? nextOf(committed) : 0 })
     }
   }
   return found

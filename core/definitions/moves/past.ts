@@ -26,8 +26,8 @@ export const BEFORE_ALL = startOf(0)
 const lastOf = (ranges: ReadonlyArray<readonly [number, number]>): number => Math.max(-1, ...ranges.map(([, to]) => to))
 
 const pastOn = Effect.fnUntraced(function* ({ catalog, storage }: MoveParts, network: string, monitor: string) {
-  const minted = (yield* storage.pipeline(network))?.minted
-  if (minted == null) return null
+  const committed = (yield* storage.pipeline(network))?.committed
+  if (committed == null) return null
   const entry = catalog.monitors.get(monitor)
   const own = entry?.stored.definition.network === network ? entry : undefined
   const withPayments = own && reportsPayments(own) ? own : undefined
@@ -39,9 +39,9 @@ const pastOn = Effect.fnUntraced(function* ({ catalog, storage }: MoveParts, net
   // Of a pruned match, only its block tells whether the current definition has made it.
   const edited = withPayments?.effectiveFrom?.primary ?? Infinity
   const lastDoubtful = Math.min(edited, lastOf(pruned.filter(([from]) => from <= edited)))
-  const matchedTo = minCursor(endOf(last), minted)
-  const paymentsAfter = minCursor(endOf(Math.max(stored.withoutPayment, lastDoubtful)), minted)
-  return { networks: [network], readTo: runs ? minted : matchedTo, matchedTo, paymentsAfter } satisfies Past
+  const matchedTo = minCursor(endOf(last), committed)
+  const paymentsAfter = minCursor(endOf(Math.max(stored.withoutPayment, lastDoubtful)), committed)
+  return { networks: [network], readTo: runs ? committed : matchedTo, matchedTo, paymentsAfter } satisfies Past
 })
 
 const pastOnDeleted = Effect.fnUntraced(function* ({ catalog, storage }: MoveParts, network: string, monitor: string) {

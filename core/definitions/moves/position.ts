@@ -22,7 +22,7 @@ export const findPosition = Effect.fnUntraced(function* (
   network: NetworkDefinition,
   needsFixedStart: boolean,
 ) {
-  const { minted: stored = null, start = null } = (yield* parts.storage.pipeline(network.id)) ?? {}
+  const { committed: stored = null, start = null } = (yield* parts.storage.pipeline(network.id)) ?? {}
   if (stored !== null && (start === null || compareCursors(start, stored) !== 0)) return { after: stored, stored }
   const answer = yield* askSource(parts, network, (source) => {
     // Without `configuredStart`, a network keeps the start that it has stored.

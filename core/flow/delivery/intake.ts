@@ -61,7 +61,7 @@ export class Intake<E> {
   #ended = false
   #closed = false
   readonly #arrived = Latch.makeUnsafe(false)
-  readonly #room = Latch.makeUnsafe(true)
+  readonly #hasCapacity = Latch.makeUnsafe(true)
   readonly #readBack: Latch.Latch
 
   /**
@@ -135,8 +135,8 @@ export class Intake<E> {
       // The worker resumes at once, so wake it only after all units that fit are queued.
       if (next > from) this.#arrived.openUnsafe()
       if (next === units.length) return Effect.void
-      if (this.#isFull) this.#room.closeUnsafe()
-      return Effect.andThen(this.#room.await, () => this.#handUnits(units, next))
+      if (this.#isFull) this.#hasCapacity.closeUnsafe()
+      return Effect.andThen(this.#hasCapacity.await, () => this.#handUnits(units, next))
     })
   }
 
@@ -161,7 +161,7 @@ export class Intake<E> {
     this.#rows = 0
     this.#bytes = 0
     this.#again = []
-    this.#room.openUnsafe()
+    this.#hasCapacity.openUnsafe()
     this.#readBack.openUnsafe()
   }
 
@@ -240,7 +240,7 @@ export class Intake<E> {
     this.#rows -= taken
     const units = this.#units.splice(0, count)
     for (const unit of units) this.#bytes -= bytesOf(unit)
-    if (!this.#isFull) this.#room.openUnsafe()
+    if (!this.#isFull) this.#hasCapacity.openUnsafe()
     return units
   }
 

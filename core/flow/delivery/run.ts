@@ -38,7 +38,7 @@ export class Run {
   readonly #options: RunOptions
   #units: Array<Unit>
   #next = 0
-  /** The outcomes of the units from `next` on, while the settler has no room for them, and the number of those units. */
+  /** The outcomes of the units from `next` on, while the settler has no capacity for them, and the number of those units. */
   #ended: ReadonlyArray<Settlement> | null = null
   #endedUnits = 0
   #offers: OfferHistory | null = null
@@ -132,12 +132,12 @@ export class Run {
     return this.enqueueOutcomes(mayWait)
   }
 
-  /** Enqueues the outcomes and advances. If a change of the sink interrupts the wait for room, call it again. */
+  /** Enqueues the outcomes and advances. If a change of the sink interrupts the wait for capacity, call it again. */
   enqueueOutcomes(mayWait = false): Effect.Effect<void> {
     return Effect.suspend(() => {
       if (this.#ended === null) return Effect.void
       const { settler, onOutcome } = this.#options
-      if (!settler.trySettle(this.#ended, mayWait)) return Effect.andThen(settler.room, this.enqueueOutcomes())
+      if (!settler.trySettle(this.#ended, mayWait)) return Effect.andThen(settler.untilCapacity, this.enqueueOutcomes())
       this.#next += this.#endedUnits
       this.#ended = null
       onOutcome()

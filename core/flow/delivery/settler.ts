@@ -27,8 +27,8 @@ export interface Settler {
    * offered, so a rollback can send needless retractions.
    */
   readonly takeBackOffers: (seqs: ReadonlyArray<number>) => void
-  /** Completes when there may be room for more. */
-  readonly room: Effect.Effect<void>
+  /** Completes when there may be capacity for more. */
+  readonly untilCapacity: Effect.Effect<void>
   /** Completes when everything enqueued so far is written. */
   readonly written: Effect.Effect<void>
   /** Writes until interrupted, or until everything is written after `end`. */
@@ -122,7 +122,7 @@ export const makeSettler = Effect.fnUntraced(function* (
     takeBackOffers: (seqs) => {
       for (const seq of seqs) unsent.push(seq)
     },
-    room: taken.await,
+    untilCapacity: taken.await,
     written: Effect.suspend(() => untilWritten(rows.enqueued)),
     run: gather.pipe(
       Effect.flatMap(writeGroup),

@@ -1,6 +1,6 @@
 import { Context, Effect, Metric, Record } from "effect"
 import { exposeGauge } from "../../base/gauge.ts"
-import type { DeliveryRow, Minted, NewMatch, DeliveryOutcome } from "../../storage/storage.ts"
+import type { DeliveryRow, CommitResult, NewMatch, DeliveryOutcome } from "../../storage/storage.ts"
 
 /** Histogram boundaries in seconds. They cover both following the head and catching up. */
 const AGES = [0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30, 60, 300, 1800, 3600, 86_400]
@@ -125,12 +125,12 @@ export class NetworkMetrics {
   }
 
   /** Counts the deliveries that a commit stored as silenced. */
-  silenced({ silenced }: Minted): void {
+  silenced({ silenced }: CommitResult): void {
     for (const { sink } of silenced) this.count("deliveries", 1, { sink, kind: "match", outcome: "silenced" })
   }
 
   /** Counts committed matches and gate hits by monitor. */
-  committed(matches: ReadonlyArray<NewMatch>, { rows, silenced }: Minted, now: number): void {
+  committed(matches: ReadonlyArray<NewMatch>, { rows, silenced }: CommitResult, now: number): void {
     const counts = { matches: new Map<string, number>(), gateHits: new Map<string, number>() }
     const count = (name: keyof typeof counts, monitor: string) =>
       counts[name].set(monitor, (counts[name].get(monitor) ?? 0) + 1)

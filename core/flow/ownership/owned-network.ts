@@ -32,6 +32,6 @@ export class OwnedNetwork extends Context.Service<
     /** Pauses a sink whose receiver reports that it is permanently gone. */
     readonly onGone: (sink: string, reason: string) => Effect.Effect<void>
     /** Notifies subscribers that the feed is stored up to this position. */
-    readonly onShown: (feedPosition: number) => Effect.Effect<void>
+    readonly onPublished: (feedPosition: number) => Effect.Effect<void>
   }
 >()("blockwatcher/OwnedNetwork") {}

@@ -2,7 +2,7 @@ import { Effect, Exit, Predicate, Record, Schedule } from "effect"
 import { backoffSchedule } from "../../base/backoff.ts"
 import type { WaitTerms } from "../../storage/committed-rows.ts"
 import type { Held, NotOwner, StorageError } from "../../storage/error.ts"
-import type { LateMintInput, Minted, MintInput } from "../../storage/operations/committing.ts"
+import type { LateCommitInput, CommitResult, CommitInput } from "../../storage/operations/committing.ts"
 import type { Write } from "../../storage/queries.ts"
 import type { DeliveryOutcome, Outbox, Owner, StorageOperations } from "../../storage/storage.ts"
 import type { NetworkStatus } from "./status.ts"
@@ -39,8 +39,8 @@ type Operation = (...args: Array<never>) => Effect.Effect<unknown, StorageError 
 
 /** The commits of `Storage`, for which the runtime must say who waits for confirmations. */
 interface Commits {
-  readonly mint: (owner: Owner, input: MintInput & WaitTerms) => Write<Minted>
-  readonly mintLate: (owner: Owner, input: LateMintInput & WaitTerms) => Write<Minted>
+  readonly mint: (owner: Owner, input: CommitInput & WaitTerms) => Write<CommitResult>
+  readonly mintLate: (owner: Owner, input: LateCommitInput & WaitTerms) => Write<CommitResult>
   readonly outbox?: Omit<Outbox, "deliverBacklog" | "replayed"> & {
     readonly deliverBacklog: (owner: Owner, limit: number, waits: WaitTerms) => Write<number>
     readonly replayed: (owner: Owner, outcome: DeliveryOutcome, waits: WaitTerms) => Write<boolean>

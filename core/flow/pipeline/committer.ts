@@ -15,7 +15,7 @@ import { inSpan, type SpanOptions, traceparentOf } from "../../plugin/tracing.ts
 import type { Changes } from "../../rules/gates/fold.ts"
 import { withSilences } from "../../rules/gates/silences.ts"
 import type { Hold } from "../../storage/operations/held-matches.ts"
-import type { LateMintInput, NewMatch } from "../../storage/storage.ts"
+import type { LateCommitInput, NewMatch } from "../../storage/storage.ts"
 import { outboxSinkOf } from "../../storage/operations/outbox.ts"
 import type { ActivityCounter } from "./activity.ts"
 import type { CheckpointWriter } from "./checkpoint-writer.ts"
@@ -30,7 +30,7 @@ export interface CommitterOptions {
   readonly tracker: CheckpointTracker
   readonly checkpoints: CheckpointWriter
   /** How many rows a sink's worker takes at once: 0 while it is busy, null when it never does. */
-  readonly room: (sink: string) => number | null
+  readonly freeCapacity: (sink: string) => number | null
   /** Completes when the offer that a sink's worker is writing is stored; null if there is none. */
   readonly offering?: (sink: string) => Effect.Effect<void> | null
   readonly dispatch: (items: ReadonlyArray<WorkItem>) => Effect.Effect<void>
@@ -56,7 +56,7 @@ export interface Committer {
   /**
    * Stores late matches without moving the cursor, and dispatches their deliveries. Returns whether storage took them.
    */
-  readonly commitLate: (input: LateMintInput, onFound?: OnFound) => Effect.Effect<boolean, NetworkFault>
+  readonly commitLate: (input: LateCommitInput, onFound?: OnFound) => Effect.Effect<boolean, NetworkFault>
   /** Sets the revision that the lists have when a batch begins to be matched. */
   readonly setListRevision: (revision: number | undefined) => void
 }
@@ -74,7 +74,7 @@ export const makeCommitter = Effect.fnUntraced(function* (
   { mustWait, mustAlertWait, noteChange }: Confirmer,
 ): Effect.fn.Return<Committer, never, OwnedNetwork | NetworkMonitors> {
   const { tracker, checkpoints, values } = options
-  const { network, owner, metrics, storage, status, sinkHandle, onShown } = yield* OwnedNetwork
+  const { network, owner, metrics, storage, status, sinkHandle, onPublished } = yield* OwnedNetwork
   const { interests, silencesAt, isCritical, revealsControl, isEffective, onEffective } = yield* NetworkMonitors
   const clock = yield* Clock.Clock
   let listRevision: number | undefined
@@ -108,7 +108,7 @@ export const makeCommitter = Effect.fnUntraced(function* (
    */
   const letWorkersFinish = Effect.fnUntraced(function* (sinks: ReadonlyArray<string>) {
     for (let yields = 0; yields < MAX_YIELDS;) {
-      const busy = sinks.filter((sink) => options.room(sink) === 0)
+      const busy = sinks.filter((sink) => options.freeCapacity(sink) === 0)
       if (busy.length === 0) return
       const [offering] = busy.flatMap((sink) => options.offering?.(sink) ?? [])
       if (offering === undefined) yields++
@@ -127,7 +127,7 @@ export const makeCommitter = Effect.fnUntraced(function* (
     const sinkLists = new Set(matches.map((match) => match.sinks))
     const sinks = [...new Set([...sinkLists].flat())].filter(isSent)
     yield* letWorkersFinish(sinks)
-    const offer = new Map(sinks.map((sink) => [sink, options.room(sink) ?? 0]))
+    const offer = new Map(sinks.map((sink) => [sink, options.freeCapacity(sink) ?? 0]))
     const durable = new Set(sinks.filter((sink) => sinkHandle(sink).isDurable))
     // Skip monitors that were edited since matching. Their new revision has not seen a batch yet.
     const effective = seen.filter(({ monitor }) => !isEffective(monitor))
@@ -167,7 +167,7 @@ export const makeCommitter = Effect.fnUntraced(function* (
     metrics.silenced(committed)
     if (committed.holds !== undefined) onHeld(committed.holds)
     for (const { monitor, from } of effective) onEffective(monitor, from)
-    if (committed.shown > 0) yield* onShown(committed.feedPosition)
+    if (committed.published > 0) yield* onPublished(committed.feedPosition)
     const items = toWorkItems(committed.rows, tracker, span)
     tracker.begin(upTo, 0)
     if (checkpoint !== null) yield* checkpoints.stored(checkpoint)
@@ -175,7 +175,7 @@ export const makeCommitter = Effect.fnUntraced(function* (
     return items
   })
 
-  const commitLate = Effect.fnUntraced(function* (input: LateMintInput, onFound?: OnFound) {
+  const commitLate = Effect.fnUntraced(function* (input: LateCommitInput, onFound?: OnFound) {
     const { items, isRefused } = yield* inSpan(
       "mint",
       () => committing(input.alerts?.matches ?? input.matches),
@@ -192,8 +192,8 @@ export const makeCommitter = Effect.fnUntraced(function* (
         noteChange()
         metrics.silenced(late)
         if (late.holds !== undefined) onHeld(late.holds)
-        onFound?.(late.shown)
-        if (late.shown > 0) yield* onShown(late.feedPosition)
+        onFound?.(late.published)
+        if (late.published > 0) yield* onPublished(late.feedPosition)
         return { items: toWorkItems(late.rows, tracker, span, "beginLate"), isRefused: late.isRefused }
       }),
     )

@@ -6,7 +6,7 @@ import { Clock, Effect } from "effect"
 import { compareCursors, type Cursor } from "../../model/cursor.ts"
 import { OwnedNetwork } from "../ownership/owned-network.ts"
 import type { DeferredEvents, LateBatch, SourceEvent } from "../../plugin/contract/source.ts"
-import type { LateMintInput } from "../../storage/storage.ts"
+import type { LateCommitInput } from "../../storage/storage.ts"
 import { chunks } from "./chunks.ts"
 import type { OnFound } from "./committer.ts"
 import { makeUndecodableReporter } from "./failures.ts"
@@ -78,7 +78,7 @@ export const makeLateBatches = Effect.fnUntraced(function* (context: BatchContex
     const { needsNoHash = false } = batch
     if (!needsNoHash)
       yield* skipped.note({ get: currentOf }, skippedWithoutHash([...fresh, ...matched.observations], hashes))
-    const found: LateMintInput["matches"] = needsNoHash
+    const found: LateCommitInput["matches"] = needsNoHash
       ? fresh.map((match) => ({ ...match, hash: null }))
       : fresh.flatMap(withHash)
     let records = (batch.records ?? []).filter(isCommitted).flatMap(withHash)

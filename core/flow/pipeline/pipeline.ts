@@ -136,7 +136,7 @@ export const makePipeline = Effect.fnUntraced(function* (
   const storageWithoutRetries = yield* Storage
   const { network, owner, storage } = yield* OwnedNetwork
   const stored = yield* storageWithoutRetries.pipeline(network)
-  let committed = stored?.minted ?? null
+  let committed = stored?.committed ?? null
   const draining = new Draining()
   const fibers = yield* makeSupervisedFibers
 
@@ -179,7 +179,7 @@ export const makePipeline = Effect.fnUntraced(function* (
     values: unstoredValues ?? values,
     tracker,
     checkpoints,
-    room: workers.room,
+    freeCapacity: workers.freeCapacity,
     offering: workers.offering,
     dispatch: workers.dispatch,
     betweenBatches,

@@ -94,7 +94,7 @@ type Message =
 /** Batches that may wait to be matched. Beyond this, `emit` waits. */
 const CAPACITY = 2
 
-/** How often to look for the end of a silence, or for room at a sink, while an alert waits. Activity waits as long. A timer would miss changes of the clock. */
+/** How often to look for the end of a silence, or for capacity at a sink, while an alert waits. Activity waits as long. A timer would miss changes of the clock. */
 const WAITING_MS = 500
 
 export const makeProcessor = Effect.fnUntraced(function* (

@@ -3,7 +3,7 @@ import { encodePayload } from "../../model/sink-event.ts"
 import type { Anchor } from "../../plugin/contract/source.ts"
 import type { Observation } from "../../rules/gates/observation.ts"
 import type { JudgedEvent } from "../../storage/operations/judged-events.ts"
-import type { LateMintInput, NewMatch } from "../../storage/storage.ts"
+import type { LateCommitInput, NewMatch } from "../../storage/storage.ts"
 import { type NetworkFault, OwnedNetwork } from "../ownership/owned-network.ts"
 import type { makeAlerts } from "./alerts/alerts.ts"
 import type { CompiledMonitor } from "./matcher.ts"
@@ -34,7 +34,7 @@ const plainMatch = (network: string, { matchRevision }: CompiledMonitor, observa
 export const commitReevaluation = Effect.fnUntraced(function* (
   { monitor, observation, isEdited, anchors, ...judged }: Reevaluation,
   alerts: Effect.Success<ReturnType<typeof makeAlerts>>,
-  commitLate: (input: LateMintInput) => Effect.Effect<boolean, NetworkFault>,
+  commitLate: (input: LateCommitInput) => Effect.Effect<boolean, NetworkFault>,
 ) {
   const { network } = yield* OwnedNetwork
   const { interests } = yield* NetworkMonitors

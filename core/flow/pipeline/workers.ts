@@ -37,8 +37,8 @@ interface Workers {
   readonly dispatch: (items: ReadonlyArray<WorkItem>) => Effect.Effect<void>
   /** Passes stored deliveries that must be sent again to their workers. Never waits. */
   readonly requeue: (rows: ReadonlyArray<DeliveryRow>) => Effect.Effect<void>
-  /** The `room` of a sink's worker; null if the sink has no worker yet. */
-  readonly room: (sink: string) => number | null
+  /** The `freeCapacity` of a sink's worker; null if the sink has no worker yet. */
+  readonly freeCapacity: (sink: string) => number | null
   /** The `offering` of a sink's worker; null if the sink has no worker yet. */
   readonly offering: (sink: string) => Effect.Effect<void> | null
   /** Tells the workers that no more deliveries follow, and waits for them to end. */
@@ -127,7 +127,7 @@ export const makeWorkers = Effect.fnUntraced(function* (
     queueBacklogs: Effect.forEach(sinksWithBacklog, queueBacklog, { concurrency: "unbounded", discard: true }),
     dispatch,
     requeue,
-    room: (sink) => workers.get(sink)?.room() ?? null,
+    freeCapacity: (sink) => workers.get(sink)?.freeCapacity() ?? null,
     offering: (sink) => workers.get(sink)?.offering() ?? null,
     finish,
     fibers,

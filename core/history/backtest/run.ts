@@ -84,7 +84,7 @@ const run = Effect.fnUntraced(function* (
 ) {
   const source = yield* backtest.source
   const row = yield* (yield* Storage).pipeline(network.id)
-  const lastRead = row?.minted == null ? null : nextOf(row.minted) - 1
+  const lastRead = row?.committed == null ? null : nextOf(row.committed) - 1
   const checked = backtest.followsNetwork ? yield* onNetworkFork(source, network.id) : { source, doubt: null }
   const { problem, ...range } = yield* resolveRange(checked.source, backtest.range, lastRead, plugin?.sinceMargin)
   const { from, to } = range

@@ -130,7 +130,7 @@ export const openScratch = Effect.fnUntraced(function* (options: {
       sinkHandle: SinkHandle.missing,
       messages: options.messages,
       onGone: () => Effect.void,
-      onShown: () => Effect.void,
+      onPublished: () => Effect.void,
     }),
     Effect.provideService(NetworkMonitors, monitors),
     Effect.provideService(Storage, storage),

@@ -75,22 +75,22 @@ export const readHistory = Effect.fnUntraced(function* (
   }
 
   const backfill = `To ${sinks.length === 0 ? "store" : "deliver"} its matches from this block on, run ${backfillCommand(id, primary, sinks)}.`
-  const unread = (minted: Cursor | null): Unseen => {
+  const unread = (committed: Cursor | null): Unseen => {
     if (progress?.paused === true) return { reason: `network "${network}" is paused`, advice: "Call resumeNetwork." }
     if (head !== null && primary > head.confirmed) {
       const advice = `The newest confirmed block is ${Math.max(0, head.confirmed)}; wait, or lower the network's confirmations.`
       return { reason: `block ${primary} is not confirmed yet`, advice }
     }
     const advice = "If it does not advance, read its error and waitingFor."
-    return minted === null
+    return committed === null
       ? { reason: `network "${network}" has not started`, advice }
-      : { reason: `network "${network}" has not reached block ${primary}: it reads ${nextOf(minted)} next`, advice }
+      : { reason: `network "${network}" has not reached block ${primary}: it reads ${nextOf(committed)} next`, advice }
   }
   const unseenAt = (cursor: Cursor): Unseen | null => {
-    const { minted = null, start = null } = progress ?? {}
-    const isRead = minted !== null && !isAfter(cursor, minted)
+    const { committed = null, start = null } = progress ?? {}
+    const isRead = committed !== null && !isAfter(cursor, committed)
     if (!enabled) return { reason: "the monitor is disabled", advice: `Enable it.${isRead ? ` ${backfill}` : ""}` }
-    if (!isRead) return unread(minted)
+    if (!isRead) return unread(committed)
     if (start !== null && !isAfter(cursor, start))
       return { reason: `network "${network}" started later, at block ${nextOf(start)}`, advice: backfill }
     const from = own?.effectiveFrom ?? null

@@ -23,7 +23,7 @@ export class Announcements {
     return this.#version
   }
 
-  shown(network: string, position: number): void {
+  published(network: string, position: number): void {
     const known = this.newest.get(network)
     if (known !== undefined && position <= known) return
     this.newest.set(network, position)
@@ -51,8 +51,8 @@ export class FeedHub extends Context.Service<
   FeedHub,
   {
     /** Reports a network's newest position. Call it after each commit of feed items, and once after a claim. */
-    readonly shown: (network: string, position: number) => Effect.Effect<void>
-    /** Reports a stored checkpoint. If the same commit wrote feed items, call `shown` first. */
+    readonly published: (network: string, position: number) => Effect.Effect<void>
+    /** Reports a stored checkpoint. If the same commit wrote feed items, call `published` first. */
     readonly checkpoint: (view: CheckpointView) => Effect.Effect<void>
     /** The state that the feed reads. */
     readonly announcements: Announcements
@@ -61,7 +61,7 @@ export class FeedHub extends Context.Service<
   static readonly layer = Layer.sync(FeedHub, () => {
     const announcements = new Announcements()
     return {
-      shown: (network, position) => Effect.sync(() => announcements.shown(network, position)),
+      published: (network, position) => Effect.sync(() => announcements.published(network, position)),
       checkpoint: (view) => Effect.sync(() => announcements.checkpoint(view)),
       announcements,
     }

@@ -77,11 +77,11 @@ export const makeFeed = Effect.fnUntraced(function* (limits: FeedLimits, definit
   let checkpointReaders = 0
 
   log.generation = generationsOf(storage).generation
-  for (const { network, position } of yield* storage.feedEnds()) announcements.shown(network, position)
+  for (const { network, position } of yield* storage.feedEnds()) announcements.published(network, position)
   log.skipTo(announcements.newest)
   yield* Effect.forkScoped(runReader(announcements, log, limits.page))
   yield* storage.feedGrowth.pipe(
-    Stream.runForEach(({ network, position }) => Effect.sync(() => announcements.shown(network, position))),
+    Stream.runForEach(({ network, position }) => Effect.sync(() => announcements.published(network, position))),
     Effect.forkScoped,
   )
   yield* Effect.forkScoped(runPoller(announcements, () => log.subscribers + checkpointReaders > 0))
@@ -127,7 +127,7 @@ export const makeFeed = Effect.fnUntraced(function* (limits: FeedLimits, definit
   const startOf = Effect.fnUntraced(function* (request: FeedRequest, filter: ItemFilter, listener: FeedListener) {
     const { after = null, positionsOf: monitors = [] } = request
     const states = visibleTo(filter.confinement, yield* storage.feedStates(filter.network))
-    for (const { network, position } of states) announcements.shown(network, position)
+    for (const { network, position } of states) announcements.published(network, position)
     if (after === null || after === OLDEST) {
       const positions = markedFor(monitors, [], after === null ? newestOf(states) : oldestOf(states, filter))
       return { positions, token: encodePosition(filter, positions), unsettled: [] }

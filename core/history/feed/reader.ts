@@ -98,11 +98,11 @@ export const runPoller = (
   const poll = Effect.gen(function* () {
     const storage = yield* Storage
     for (const { network, position } of yield* storage.feedEnds()) {
-      announcements.shown(network, position)
+      announcements.published(network, position)
       if (!wanted()) continue
       const pipeline = yield* storage.pipeline(network)
       if (pipeline === null || pipeline.checkpoint === null) continue
-      announcements.shown(network, pipeline.feedPosition)
+      announcements.published(network, pipeline.feedPosition)
       announcements.checkpoint({ network, cursor: pipeline.checkpoint, updatedAt: pipeline.checkpointAt })
     }
   })

@@ -9,7 +9,7 @@
  * 2. Orders them by age, but puts the recipients whose payments have ended a round last, in the order of those rounds. One
  *    recipient's payments take turns in the same way. So neither a payment nor a recipient that always fails blocks the others.
  * 3. Replays each with one attempt, beside the sink's other deliveries. It skips a match whose monitor is disabled or
- *    deleted, whose network is paused, or for which the throttle has no room.
+ *    deleted, whose network is paused, or for which the throttle has no capacity.
  * 4. Stops at the first that fails and keeps `autoReplay`, so a sink that is down gets one request in each round.
  *
  * For example, Alice's 100, Alice's 20 and Bob's 50 get a 404. The first round tries the 100 and fails. Then the receiver is
@@ -91,7 +91,7 @@ const replayToSink = Effect.fnUntraced(function* (
     },
   })
 
-  /** Replays a dead letter, and counts a match towards the throttle. Returns null if that has no room. */
+  /** Replays a dead letter, and counts a match towards the throttle. Returns null if that has no capacity. */
   const replay = Effect.fnUntraced(function* (letter: AutoReplayKey) {
     const sending = replays.sendAutomatically({ seq: letter.seq, sink }, oneAttempt(letter))
     const throttle = handle.runtime?.throttle ?? null

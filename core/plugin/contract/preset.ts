@@ -62,7 +62,7 @@ export interface Inspection<Facts = unknown> {
   /** The blind spots that an address has only outside a watch, word for word. */
   readonly closedByWatch?: ReadonlyArray<string>
   /**
-   * The holdings for which the inspection had no room, worded as a monitor's `covers`. A watch names them in a note, and
+   * The holdings for which the inspection had no capacity, worded as a monitor's `covers`. A watch names them in a note, and
    * in a notice when the first appears.
    */
   readonly unwatched?: ReadonlyArray<string>

@@ -212,7 +212,7 @@ export const reachOf = (gate: Gate, times: ReadonlyArray<number>): { readonly fr
  * For a `sum`, the total that the stored hits may have without any of these hits exceeding the limit; otherwise null. Up
  * to that total the stored hits need not be read, and the database adds them up much faster than it returns them.
  */
-export const roomOf = (hits: ReadonlyArray<GatedMatch>): bigint | null => {
+export const remainingOf = (hits: ReadonlyArray<GatedMatch>): bigint | null => {
   const { gate } = hits[0]!.gate
-  return gate.type === "sum" ? hits.reduce((room, hit) => room - hit.gate.amount!, BigInt(gate.above)) : null
+  return gate.type === "sum" ? hits.reduce((remaining, hit) => remaining - hit.gate.amount!, BigInt(gate.above)) : null
 }

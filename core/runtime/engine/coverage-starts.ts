@@ -28,7 +28,7 @@ export const coverageStartsOf = Effect.fnUntraced(function* (
       Effect.timeout(HEAD_TIMEOUT),
       Effect.catchCause(() => Effect.succeed(null)),
     )
-    const position: ChainPosition = { head, read: (yield* storage.pipeline(id))?.minted?.primary ?? null }
+    const position: ChainPosition = { head, read: (yield* storage.pipeline(id))?.committed?.primary ?? null }
     return [id, position] as const
   })
   const ids = new Set(changes.map(({ network }) => network))

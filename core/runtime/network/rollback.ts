@@ -33,7 +33,7 @@ export const makeRollback = Effect.fnUntraced(function* (
   journalDepth: number,
   reachesTag: boolean,
 ): Effect.fn.Return<RetractionTask, never, DeliveryServices> {
-  const { network, owner, storage, metrics, onShown } = yield* OwnedNetwork
+  const { network, owner, storage, metrics, onPublished } = yield* OwnedNetwork
   const retractions = yield* makeRetractions("rollback")
 
   const retractMatches = Effect.gen(function* () {
@@ -42,7 +42,7 @@ export const makeRollback = Effect.fnUntraced(function* (
       const step = yield* storage.retract(owner, STEP)
       ended += step.matches
       metrics.count("ended", step.matches)
-      if (step.shown > 0) yield* onShown(step.feedPosition)
+      if (step.published > 0) yield* onPublished(step.feedPosition)
       if (step.done) break
       yield* Effect.yieldNow
     }

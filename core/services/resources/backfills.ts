@@ -158,7 +158,7 @@ export const makeBackfillCommands = Effect.gen(function* () {
     const { from, since, until, last } = options
     if (from !== undefined && (since ?? until ?? last) === undefined) return { ...options, from }
     const { network } = (yield* known(id)).stored.definition
-    const lastRead = (yield* storage.pipeline(network))?.minted?.primary ?? null
+    const lastRead = (yield* storage.pipeline(network))?.committed?.primary ?? null
     const blocks = yield* blocksOfPeriod(engine, network, options, lastRead)
     return {
       ...options,
@@ -172,7 +172,7 @@ export const makeBackfillCommands = Effect.gen(function* () {
     const { network, enabled } = monitor.definition
     const refuse = (why: string) => new Conflict({ reason: `monitor "${id}" cannot be backfilled: ${why}` })
     const progress = (yield* storage.monitorProgress([network])).find((one) => one.id === id)
-    const position = (yield* storage.pipeline(network))?.minted ?? null
+    const position = (yield* storage.pipeline(network))?.committed ?? null
     // Until the monitor takes effect, the network may get further.
     const last = progress?.effectiveFrom == null || position === null ? Number.MAX_SAFE_INTEGER : position.primary
     const problems = problemsOf(options, last)

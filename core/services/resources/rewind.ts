@@ -40,7 +40,7 @@ export const makeCheckRewind = Effect.fnUntraced(function* () {
     const { checkpoint, start } = pipeline
     // The network has read beyond events that wait for their reads, and a rewind among them leaves the earlier ones waiting.
     const isWaiting = (yield* readWaitingEvents(storage, id, plugins.source(module))).of().count > 0
-    if (isAfter(to, (isWaiting && pipeline.minted) || checkpoint))
+    if (isAfter(to, (isWaiting && pipeline.committed) || checkpoint))
       return yield* refuse(`its checkpoint is ${formatCursor(checkpoint)}`)
     // Databases of the first version did not record the start.
     const moveStart = start !== null && isAfter(start, to)

@@ -137,7 +137,7 @@ export const makeBacktests = Effect.fnUntraced(function* () {
     () => Effect.sync(() => running--),
   )
 
-  /** Checks what a user asks for, and runs it if there is room. */
+  /** Checks what a user asks for, and runs it if there is capacity. */
   const request = (monitor: unknown, range: BacktestRange, timeline?: Timeline, options?: BacktestOptions) =>
     Effect.gen(function* () {
       const definitions = yield* Effect.forEach(Array.isArray(monitor) ? monitor : [monitor], definitionOf)

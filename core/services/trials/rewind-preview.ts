@@ -28,7 +28,7 @@ interface Rewind {
   readonly network: string
   readonly to: Cursor
   /** How far the network has read. */
-  readonly minted: Cursor
+  readonly committed: Cursor
   /** What is pruned of each monitor's history. */
   readonly pruned: ReadonlyMap<string, PrunedHistory>
   readonly marks: ReadonlyArray<ListMark>
@@ -99,9 +99,9 @@ export const makeRewindPreview = Effect.fnUntraced(function* (backtests: Backtes
     return { retracted, findings: [...findings.values()] }
   })
 
-  const ofPruned = ({ network, to, minted, pruned }: Rewind): ReadonlyArray<Finding> =>
+  const ofPruned = ({ network, to, committed, pruned }: Rewind): ReadonlyArray<Finding> =>
     [...pruned].flatMap(([monitor, history]) => {
-      const within = { from: nextOf(to), to: minted.primary }
+      const within = { from: nextOf(to), to: committed.primary }
       const blocks = overlap(history.matches, within)
       if (blocks === null) return []
       const ids = registry.all().map(({ definition }) => definition.id)
@@ -139,13 +139,13 @@ export const makeRewindPreview = Effect.fnUntraced(function* (backtests: Backtes
   }
 
   const ofNewerMonitors = Effect.fnUntraced(function* (
-    { network, to, minted, marks }: Rewind,
+    { network, to, committed, marks }: Rewind,
     countWithin: Duration.Input,
   ) {
     const ends = new Map<string, Cursor>()
     for (const { id, effectiveFrom } of yield* storage.monitorProgress([network])) {
       const runs = catalog.sinksOf(network, id) !== null && Result.isSuccess(catalog.monitors.get(id)!.active)
-      if (runs && isAfter(effectiveFrom ?? minted, to)) ends.set(id, effectiveFrom ?? minted)
+      if (runs && isAfter(effectiveFrom ?? committed, to)) ends.set(id, effectiveFrom ?? committed)
     }
     if (ends.size === 0) return []
     const counts = yield* countMatches(to, ends, marks, countWithin)
@@ -163,10 +163,10 @@ export const makeRewindPreview = Effect.fnUntraced(function* (backtests: Backtes
    * Finds the monitors whose lists have grown since the rewind's target. An added value counts in all blocks that are
    * read again, while a removed one still counts up to its removal.
    */
-  const ofLists = ({ network, to, minted, marks }: Rewind) => {
+  const ofLists = ({ network, to, committed, marks }: Rewind) => {
     const from = nextOf(to)
     const later = marks.filter(
-      (mark) => !isFixed(mark) && mark.removesFrom !== INHERITED && mark.addsFrom > from && from <= minted.primary,
+      (mark) => !isFixed(mark) && mark.removesFrom !== INHERITED && mark.addsFrom > from && from <= committed.primary,
     )
     const grownUntil = new Map<string, number>()
     for (const [list, own] of Map.groupBy(later, (mark) => mark.list)) {
@@ -193,8 +193,8 @@ export const makeRewindPreview = Effect.fnUntraced(function* (backtests: Backtes
       pruned.set(monitor, yield* storage.prunedHistory(network, monitor))
     }
     const marks = yield* storage.listMarks([network], 0, Number.MAX_SAFE_INTEGER)
-    const minted = (yield* storage.pipeline(network))?.minted ?? to
-    const rewind = { network, to, pruned, marks, minted, hasChangingCalls: yield* storage.hasChangingCalls() }
+    const committed = (yield* storage.pipeline(network))?.committed ?? to
+    const rewind = { network, to, pruned, marks, committed, hasChangingCalls: yield* storage.hasChangingCalls() }
     const { retracted, findings } = yield* ofStored(rewind)
     const others = [...ofPruned(rewind), ...(yield* ofNewerMonitors(rewind, countWithin)), ...ofLists(rewind)]
     return { retracted, warnings: toWarnings([...findings, ...others]) } satisfies RewindPreview

@@ -78,7 +78,7 @@ export const makeAttempts = Effect.fnUntraced(function* (onEnd: () => void) {
   }
 
   /**
-   * Starts one attempt if there is room, and gives up the running ones that are in no rank.
+   * Starts one attempt if there is capacity, and gives up the running ones that are in no rank.
    *
    * @param ranks the wanted attempts, the most urgent first, each by a key that completes "could not …"
    */

@@ -30,7 +30,7 @@ const OUTDATED_AFTER = 4
 const RETRY_REFUSAL_MS = 300_000
 /**
  * From so many new `addresses` on, first inspections are committed in groups. The monitors of each commit read the blocks
- * since their addresses were added, which would leave a limited node no room for the other inspections. An address waits at
+ * since their addresses were added, which would leave a limited node no capacity for the other inspections. An address waits at
  * most as long again as it has waited for its turn: if that came after 10 s, it is committed after 20 s.
  */
 const GROUPING = { addresses: 4, longestMs: 120_000 }

@@ -36,7 +36,7 @@ export const finishDerivation = Effect.fnUntraced(function* (
   const unwatched = unwatchedHoldings(context)
   if (unwatched.length > 0) decided.notes.add(unwatchedNote(unwatched))
 
-  // The user hears only once that the address has run out of room.
+  // The user hears only once that the address has run out of capacity.
   const newlyUnwatched = before.isFull ? [] : unwatched
   const changed = changedByInspection(context, formerIds)
   const notice = refreshNotice(target, before.monitors, decided.entries, changed, newlyUnwatched)
@@ -49,7 +49,7 @@ export const finishDerivation = Effect.fnUntraced(function* (
   return derivationOf(context, state)
 })
 
-/** The holdings for which the inspection had no room, and that no paging monitor covers. None if outflows are not watched. */
+/** The holdings for which the inspection had no capacity, and that no paging monitor covers. None if outflows are not watched. */
 const unwatchedHoldings = ({ decided, newest }: DerivationContext): ReadonlyArray<string> => {
   const entries = Object.values(decided.entries)
   const watchesOutflows = entries.some(({ reveals }) => reveals === "outflow")
@@ -148,8 +148,8 @@ const recheckTime = (
   { target, before, newest, isNewInspection, now }: DerivationContext,
   { isFull, hasNotice }: { readonly isFull: boolean; readonly hasNotice: boolean },
 ): number | null => {
-  const mayHaveRoomNow = isFull && before.isFull && before.choices !== target.revision
-  if (mayHaveRoomNow) return now
+  const mayHaveCapacityNow = isFull && before.isFull && before.choices !== target.revision
+  if (mayHaveCapacityNow) return now
   if (!isNewInspection) return before.recheckAt
   return hasNotice || newest.isWorthRepeating ? now + RECHECK_MS : null
 }

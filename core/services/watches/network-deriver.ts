@@ -47,7 +47,7 @@ export const makeNetworkDeriver = Effect.fnUntraced(function* (
 ) {
   const engine = yield* Engine
   const { catalog } = engine
-  // The deriver has its own backtests, so that it never takes the room of one that somebody asks for.
+  // The deriver has its own backtests, so that it never takes the capacity of one that somebody asks for.
   const backtests = yield* makeBacktests()
   const attempts = yield* makeAttempts(wake)
   const refresher = yield* makeRefresher(network, targets)

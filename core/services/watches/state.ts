@@ -113,7 +113,7 @@ export type State = {
   /** When an inspection that has changed or missed something is checked by another. */
   readonly recheckAt: number | null
   readonly unfinishedSearch?: UnfinishedSearch
-  /** Set from the notice that the address has no room for a holding, until it has room again. */
+  /** Set from the notice that the address has no capacity for a holding, until it has capacity again. */
   readonly isFull?: true
 }
 

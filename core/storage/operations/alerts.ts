@@ -426,7 +426,7 @@ export function* rollBackStates(network: string, from: Cursor, limit: number): Q
 }
 
 /** Deletes up to `limit` rows that no rollback to `bound` or later needs, and returns their number. */
-export function* pruneStates({ id: network, minted }: NetworkRow, bound: number, limit: number): Queries<number> {
+export function* pruneStates({ id: network, committed }: NetworkRow, bound: number, limit: number): Queries<number> {
   const allSeries = yield* readSeries(network)
   if (allSeries.length === 0) return 0
   const expired = yield* EXPIRED.all(alertSql.expired, network, bound, limit)
@@ -438,7 +438,7 @@ export function* pruneStates({ id: network, minted }: NetworkRow, bound: number,
   left -= yield* run(alertSql.deleteReminders, network, bound, left)
   for (const { id, endReason, endPrimary, isFiring } of allSeries) {
     if (endReason === null || isFiring || left === 0) continue
-    if (endPrimary === null) yield* run(alertSql.setEnd, network, id, minted!.primary)
+    if (endPrimary === null) yield* run(alertSql.setEnd, network, id, committed!.primary)
     else if (endPrimary < bound) {
       left -= yield* run(alertSql.deleteOfSeries, network, id, left)
       if (left > 0) yield* run(alertSql.deleteSeries, network, id)

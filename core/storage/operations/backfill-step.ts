@@ -110,7 +110,7 @@ export function* advanceBackfill(network: NetworkRow, step: BackfillStep, now: n
   if (job?.run !== step.run || !(yield* isCurrent(job, step))) return null
   const { anchors, state, reason, to, findings } = step
   // A rollback came before its first step. The network would skip what it stored there.
-  if (job.to === null && isAfter(to, maxCursor(network.minted ?? to, step.effectiveFrom))) return null
+  if (job.to === null && isAfter(to, maxCursor(network.committed ?? to, step.effectiveFrom))) return null
   if (step.repeat !== undefined) {
     const { progress, emissions, retractions, ...page } = yield* repeatPage(job, to, step.repeat, now)
     const matches = job.matches + countMatches(emissions)

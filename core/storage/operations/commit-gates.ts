@@ -16,7 +16,7 @@ import {
   matchesOf,
   newHit,
   reachOf,
-  roomOf,
+  remainingOf,
   sessionOf,
 } from "../../rules/gates/evaluation.ts"
 import type { Cursor } from "../../model/cursor.ts"
@@ -34,7 +34,7 @@ const rangeOf = (hits: ReadonlyArray<GatedMatch>): HitRange => {
   const times = hits.map(({ time }) => time)
   const { from, to } = reachOf(gate.gate, times)
   const consumed = gate.gate.type === "max_once" ? 1 : 0
-  return { monitor, revision, key: gate.key, consumed, from, to, room: roomOf(hits) }
+  return { monitor, revision, key: gate.key, consumed, from, to, remaining: remainingOf(hits) }
 }
 
 function* openSessions(

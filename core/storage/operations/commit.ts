@@ -27,7 +27,7 @@ import { passGates } from "./commit-gates.ts"
 import { type HoldTerms, noteHeld } from "./held-matches.ts"
 import { replaceJudged } from "./judged-events.ts"
 import { refuseOvertaken } from "./list-fence.ts"
-import type { LateMintInput, Minted, MintInput, CommitOperations } from "./committing.ts"
+import type { LateCommitInput, CommitResult, CommitInput, CommitOperations } from "./committing.ts"
 import { type ActivityTerms, countActivity } from "./monitor-activity.ts"
 import { keepRecords } from "./networks.ts"
 import { newestLives } from "./newest-lives.ts"
@@ -49,7 +49,7 @@ export const commitSql = {
   },
 }
 
-interface Terms extends RowTerms, ActivityTerms, HoldTerms, Pick<MintInput, "onInsert"> {
+interface Terms extends RowTerms, ActivityTerms, HoldTerms, Pick<CommitInput, "onInsert"> {
   /** Whether matches may be stored already, so that each must be looked up. */
   readonly mayExist: boolean
   readonly holdsCheckpoint: boolean
@@ -100,14 +100,19 @@ function* toCommit(
   return emissions
 }
 
-function* insert(network: NetworkRow, emissions: ReadonlyArray<Emission>, terms: Terms, now: number): Writes<Minted> {
-  const { match, delivery, died, shown } = countRows(emissions)
-  let position = shown === 0 ? 0 : network.takePositions(shown)
+function* insert(
+  network: NetworkRow,
+  emissions: ReadonlyArray<Emission>,
+  terms: Terms,
+  now: number,
+): Writes<CommitResult> {
+  const { match, delivery, died, published } = countRows(emissions)
+  let position = published === 0 ? 0 : network.takePositions(published)
   const rows = rowsOf(network.id, emissions, terms, {
     match: yield* bulk("takeNumbers", "match", match),
     delivery: yield* bulk("takeNumbers", "delivery", delivery),
     died: yield* bulk("takeNumbers", "died", died),
-    shown: () => position++,
+    published: () => position++,
   })
   terms.onInsert?.()
   if (emissions.length > 0) yield* bulk("addMatches", rows, latenessOf(terms), now)
@@ -121,10 +126,10 @@ function* insert(network: NetworkRow, emissions: ReadonlyArray<Emission>, terms:
   }))
   const holds = yield* noteHeld(network.id, rows.silenced, terms)
   const { feedPosition } = network
-  return { rows: rows.undelivered, silenced, feedPosition, shown, ...left, ...(holds.length > 0 && { holds }) }
+  return { rows: rows.undelivered, silenced, feedPosition, published, ...left, ...(holds.length > 0 && { holds }) }
 }
 
-function* commit(network: NetworkRow, input: MintInput & WaitTerms, now: number): Writes<Minted> {
+function* commit(network: NetworkRow, input: CommitInput & WaitTerms, now: number): Writes<CommitResult> {
   const refusal = yield* refuseOvertaken(network, input)
   if (refusal !== null) return refusal
   if (input.anchors.length > 0) yield* bulk("putAnchors", input.anchors)
@@ -145,7 +150,7 @@ function* commit(network: NetworkRow, input: MintInput & WaitTerms, now: number)
   return committed
 }
 
-function* commitLate(network: NetworkRow, input: LateMintInput & WaitTerms, now: number): Writes<Minted> {
+function* commitLate(network: NetworkRow, input: LateCommitInput & WaitTerms, now: number): Writes<CommitResult> {
   const { anchors, matches, records = [], durable } = input
   yield* run(
     commitSql.addAnchors,

@@ -13,7 +13,7 @@ import type { JudgedEvent } from "./judged-events.ts"
 import type { Tallies } from "./monitor-activity.ts"
 import type { Release } from "./silenced.ts"
 
-export interface MintInput extends Partial<EventTerms>, HoldTerms {
+export interface CommitInput extends Partial<EventTerms>, HoldTerms {
   /** The end of the batch. */
   readonly upTo: Cursor
   /** The new checkpoint, if nothing before it is undelivered. At most `upTo`. */
@@ -41,13 +41,13 @@ export interface MintInput extends Partial<EventTerms>, HoldTerms {
   readonly onInsert?: (() => void) | undefined
 }
 
-export interface LateMintInput extends Partial<EventTerms>, HoldTerms, Pick<MintInput, "mustWait"> {
+export interface LateCommitInput extends Partial<EventTerms>, HoldTerms, Pick<CommitInput, "mustWait"> {
   /** The anchors of the late matches. They are stored only for heights that have none. */
   readonly anchors: ReadonlyArray<Anchor>
   /** The `hash` of a match is null if its stream has none, and it then needs no anchor. */
   readonly matches: ReadonlyArray<NewMatch & { readonly hash: string | null }>
   /** Matches and rows of alerts, which need no hash. Only these matches may be unsilenced. */
-  readonly alerts?: Pick<MintInput, "matches" | "states">
+  readonly alerts?: Pick<CommitInput, "matches" | "states">
   /** Source records to store if their hash equals the stored anchor. */
   readonly records?: ReadonlyArray<SourceRecord & { readonly hash: string }>
   /** A step of a backfill. Its matches do not pass the gates, and it has anchors of its own. */
@@ -61,7 +61,7 @@ export interface LateMintInput extends Partial<EventTerms>, HoldTerms, Pick<Mint
   readonly activity?: Tallies
 }
 
-export interface Minted {
+export interface CommitResult {
   /** The new undelivered rows, in `seq` order. */
   readonly rows: ReadonlyArray<DeliveryRow>
   /** The new deliveries with the outcome `silenced`. */
@@ -70,9 +70,9 @@ export interface Minted {
    * @internal What holds back those of the silenced deliveries that matter when their silence ends, if there are any.
    */
   readonly holds?: ReadonlyArray<Hold>
-  /** The feed position after the commit. `shown` is the number of new feed items. */
+  /** The feed position after the commit. `published` is the number of new feed items. */
   readonly feedPosition: number
-  readonly shown: number
+  readonly published: number
   /** Set if the batch or the step of a backfill was not stored, because it is outdated or of another fork. */
   readonly isRefused?: true
   /** The new matches that partial `activity` left out, if there are any. */
@@ -81,7 +81,8 @@ export interface Minted {
 
 export interface CommitOperations {
   /**
-   * Commits a batch in one transaction.
+   * Commits a batch in one transaction. It has nothing to do with the mint of a token: the names `mint` and `mintLate`
+   * are fixed, because users see them as the `operation` of metrics and errors.
    *
    * Lives: a match that is already canonical is skipped. A retracted match starts its next life. A match without a row
    * in a journal gap starts life 1 + the number of invalidations.
@@ -93,9 +94,9 @@ export interface CommitOperations {
    * Outbox: with `actions`, deliveries to the outbox sink are stored as delivered, each with an event for the actions
    * that subscribe to the monitor.
    */
-  readonly mint: (owner: Owner, input: MintInput) => Write<Minted>
-  /** Commits the late matches whose hash equals the stored anchor. They do not move `minted`. */
-  readonly mintLate: (owner: Owner, input: LateMintInput) => Write<Minted>
+  readonly mint: (owner: Owner, input: CommitInput) => Write<CommitResult>
+  /** Commits the late matches whose hash equals the stored anchor. They do not move `committed`. */
+  readonly mintLate: (owner: Owner, input: LateCommitInput) => Write<CommitResult>
   /** The payloads of the canonical matches and gate hits in a range of primaries. May contain duplicates. */
   readonly payloads: (
     network: string,

@@ -1,7 +1,7 @@
 import type { NetworkRow } from "../network-row.ts"
 import { all, type Queries } from "../queries.ts"
 import { sql } from "../sql.ts"
-import type { Minted, MintInput } from "./committing.ts"
+import type { CommitResult, CommitInput } from "./committing.ts"
 
 export const listFenceSql = {
   newerFixedRemoval: sql`SELECT 1 FROM list_marks m
@@ -15,10 +15,10 @@ export const listFenceSql = {
  */
 export function* refuseOvertaken(
   network: NetworkRow,
-  { listRevision, matches, upTo }: MintInput,
-): Queries<Minted | null> {
+  { listRevision, matches, upTo }: CommitInput,
+): Queries<CommitResult | null> {
   if (listRevision === undefined || matches.length === 0) return null
   const removals = yield* all(listFenceSql.newerFixedRemoval, network.id, listRevision, upTo.primary)
   if (removals.length === 0) return null
-  return { rows: [], silenced: [], feedPosition: network.feedPosition, shown: 0, isRefused: true }
+  return { rows: [], silenced: [], feedPosition: network.feedPosition, published: 0, isRefused: true }
 }

@@ -31,7 +31,7 @@ const MISSED = rowOf({
   to: m.missedTo,
   startPrimary: p.startPrimary,
   startSecondary: p.startSecondary,
-  lastRead: p.mintedPrimary,
+  lastRead: p.committedPrimary,
 })
 
 export const missedBlockSql = {

@@ -54,7 +54,7 @@ const append = (network: NetworkRow, parts: ReadonlyArray<ValuesPart>, weigh: (h
     parts.map(({ history }) => weigh(history)),
     parts.map(({ revision }) => revision),
     parts.map(({ history }) => JSON.stringify(history)),
-    network.minted?.primary ?? -1,
+    network.committed?.primary ?? -1,
   )
 
 export const monitorValuesOperations = ({ read, write }: Database): MonitorValuesOperations => ({

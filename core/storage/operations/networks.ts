@@ -27,16 +27,16 @@ export interface NetworkOperations {
   /** Releases the lease, so that another process can claim the network at once. */
   readonly release: (owner: Owner) => Write<void>
   readonly pipeline: (network: string) => Read<NetworkProgress | null>
-  /** Stores the resolved start as the first `minted` and checkpoint, unless there is one. */
+  /** Stores the resolved start as the first `committed` and checkpoint, unless there is one. */
   readonly begin: (owner: Owner, start: Cursor) => Write<void>
-  /** Moves start, `minted` and checkpoint. Changes nothing if a network that has advanced would have to move. */
+  /** Moves start, `committed` and checkpoint. Changes nothing if a network that has advanced would have to move. */
   readonly changeStart: (owner: Owner, change: StartChange) => Write<void>
   /**
    * How much of the network's past is stored. It is queued with the writes, so that it sees the result of any pruning
    * in progress.
    */
   readonly history: (owner: Owner, journalDepth: number) => Write<History>
-  /** Moves the checkpoint forward; at most to `minted`, never back. */
+  /** Moves the checkpoint forward; at most to `committed`, never back. */
   readonly checkpoint: (owner: Owner, cursor: Cursor) => Write<void>
   /** Records that the network has read all confirmed blocks once. From then on, changes of lists record its head. */
   readonly noteCaughtUp: (owner: Owner) => Write<void>

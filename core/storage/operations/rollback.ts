@@ -42,9 +42,9 @@ export interface Retracted {
   readonly matches: number
   /** Whether no match after `from` is left. Repeat the step until it is true. */
   readonly done: boolean
-  /** The feed position after the step. `shown` is the number of new feed items. */
+  /** The feed position after the step. `published` is the number of new feed items. */
   readonly feedPosition: number
-  readonly shown: number
+  readonly published: number
 }
 
 export interface RollbackOperations {
@@ -71,7 +71,7 @@ export interface RollbackOperations {
    */
   readonly retract: (owner: Owner, limit: number, terms?: EventTerms) => Write<Retracted>
   /**
-   * Rollback step 3: moves `minted`, the checkpoint, backfills and the monitors' `effectiveFrom` back to `from`. Removes the
+   * Rollback step 3: moves `committed`, the checkpoint, backfills and the monitors' `effectiveFrom` back to `from`. Removes the
    * anchors and records after it, rolls back gate hits that were stored since step 2, and deletes the invalidation.
    * @param journalDepth how many primaries before the checkpoint rows are kept
    */
@@ -175,8 +175,8 @@ function* endMatches(
   terms: EventTerms | undefined,
   now: number,
 ): Writes<number> {
-  const shown = matches.filter(({ position }) => position !== null).length
-  let position = shown === 0 ? 0 : network.takePositions(shown)
+  const published = matches.filter(({ position }) => position !== null).length
+  let position = published === 0 ? 0 : network.takePositions(published)
   const pks = matches.map(({ pk }) => pk)
   const positions = matches.map((match) => (match.position === null ? null : position++))
   yield* run(rollbackSql.endMatches, pks, positions)
@@ -224,7 +224,7 @@ function* endMatches(
   // A repair may have given an action a match that never went to the outbox sink.
   const others = [...new Set(pks).difference(new Set(toOutbox))]
   if (terms?.actions !== undefined) yield* bulk("retractEvents", others, terms, now)
-  return shown
+  return published
 }
 
 /**
@@ -262,7 +262,7 @@ function* retractStep(
   const { id, epoch } = network
   const recorded = yield* readInvalidation(id)
   if (recorded === null || recorded.retracted) {
-    return { matches: 0, done: true, feedPosition: network.feedPosition, shown: 0 }
+    return { matches: 0, done: true, feedPosition: network.feedPosition, published: 0 }
   }
   const { from } = recorded
   const first = { primary: from.primary, secondary: from.secondary + 1 }
@@ -271,12 +271,12 @@ function* retractStep(
   // canonical.
   const members = yield* CANONICAL.all(rollbackSql.standingMembers, id, first.primary, first.secondary, limit)
   const matches = members.length === limit ? [] : yield* findCanonical(id, start, limit - members.length)
-  const shown = yield* endMatches(network, [...members, ...matches], terms, now)
+  const published = yield* endMatches(network, [...members, ...matches], terms, now)
   const ended = members.length + matches.length
   const left = limit - ended
   const revived = left === 0 ? 0 : yield* run(letterSql.reviveDead, id, first.primary, first.secondary, left)
   const cut = revived === left ? 0 : yield* rollBackGates(id, from, left - revived)
-  const step = { matches: ended, feedPosition: network.feedPosition, shown }
+  const step = { matches: ended, feedPosition: network.feedPosition, published }
   if (revived + cut === left) {
     const next = matches.at(-1)?.cursor ?? start
     return { ...step, done: false, reached: { epoch, from, next } }
@@ -293,7 +293,7 @@ function* finishRollback(
   now: number,
 ): Queries<Result.Result<RolledBack, StorageError>> {
   const recorded = yield* readInvalidation(network.id)
-  if (recorded === null) return Result.succeed({ to: network.minted, moved: false, gap: null })
+  if (recorded === null) return Result.succeed({ to: network.committed, moved: false, gap: null })
   if (!recorded.retracted) {
     const reason = `network ${network.id} still has matches to retract; call retract until it is done`
     return Result.fail(new StorageError({ operation: "rewind", reason, retryable: false }))

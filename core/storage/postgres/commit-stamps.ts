@@ -77,10 +77,10 @@ export class CommitStamps {
 
   /**
    * The stamp for a commit of a network.
-   * @param before the network's `minted` when the transaction began
+   * @param before the network's `committed` when the transaction began
    */
-  ofNetwork({ id, epoch, minted }: NetworkRow, before: Cursor | null): Stamp {
-    if (before !== null && minted !== null && isAfter(before, minted)) this.readFrom(id, epoch, minted)
+  ofNetwork({ id, epoch, committed }: NetworkRow, before: Cursor | null): Stamp {
+    if (before !== null && committed !== null && isAfter(before, committed)) this.readFrom(id, epoch, committed)
     else if (this.#networks.get(id)?.epoch !== epoch) this.readFrom(id, epoch, before)
     return this.#stamp(this.#networks.get(id)!.name)
   }

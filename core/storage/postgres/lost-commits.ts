@@ -48,7 +48,7 @@ export const describeLoss = (counters: ReadonlyArray<Counter>, now: number): str
 function* rewind({ network, from }: Loss["rewinds"][number]): Queries<void> {
   const [row] = yield* NETWORK.all(networkSql.pipeline, network)
   const progress = row && new NetworkRow(network, row).progress
-  if (!progress?.minted || !isAfter(progress.minted, from)) return
+  if (!progress?.committed || !isAfter(progress.committed, from)) return
   const { primary, secondary } = maxCursor(from, progress.start ?? from)
   yield* run(rollbackSql.putInvalidation, network, primary, secondary, "the database has lost commits")
 }

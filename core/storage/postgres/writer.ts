@@ -79,7 +79,7 @@ export const makeWriter = Effect.fn("Storage.writer")(function* (
     const make = commands.some(({ write }) => write.createsRow)
     const group = yield* beginGroup(session, numbers, network, make).pipe(failing("locking", commands.length))
     const before = group?.network.feedPosition
-    const minted = group?.network.minted ?? null
+    const committed = group?.network.committed ?? null
     const exits: Array<Exit.Exit<any, Refused>> = []
     const until = performance.now() + GROUP_MS
     // Commands that arrive meanwhile join the group, unless they need a row that this transaction did not create.
@@ -98,7 +98,7 @@ export const makeWriter = Effect.fn("Storage.writer")(function* (
       const { begun, write } = commands[i]!
       return begun && Exit.isSuccess(exit) && write.operation !== "renew"
     })
-    const stamp = matters ? stamps.ofNetwork(group!.network, minted) : null
+    const stamp = matters ? stamps.ofNetwork(group!.network, committed) : null
     yield* commitGroup(session, group?.network, stamp).pipe(failing("committing", exits.length))
     if (group?.wroteEvents === true) onEvents()
     const position = group?.network.feedPosition

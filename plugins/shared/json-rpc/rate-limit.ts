@@ -14,7 +14,7 @@ const KEEP_MS = 4000
 const DOUBLE_MS = 5000
 const FORGET_MS = 30_000
 
-/** The share of the rate that is never lent, so that a burst of the network finds room. */
+/** The share of the rate that is never lent, so that a burst of the network finds capacity. */
 const RESERVE = 1 / 5
 
 /** The network's busiest window is reserved for it for this long, which covers the time between blocks. */
@@ -209,11 +209,11 @@ export class RateLimit {
     for (;;) {
       const now = yield* Clock.currentTimeMillis
       const limit = this.#limitAt(now)
-      const room = limit - this.#sent.count(now)
+      const capacity = limit - this.#sent.count(now)
       // Calls that fit into one request wait until they can go together.
-      const calls = wanted <= limit ? wanted : Math.max(1, room)
+      const calls = wanted <= limit ? wanted : Math.max(1, capacity)
       if (now < this.#notBefore) yield* Effect.sleep(this.#notBefore - now)
-      else if (calls > room) yield* Effect.sleep(this.#sent.nextExpiry - now)
+      else if (calls > capacity) yield* Effect.sleep(this.#sent.nextExpiry - now)
       else {
         this.#sent.add(calls, now)
         // Without a configured rate nothing may depend on the clock, which can be set back.

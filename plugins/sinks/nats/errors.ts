@@ -34,7 +34,7 @@ export const connectFailure = (address: Address, error: unknown): Transient => {
 /** The `err_code` of a message above the stream's `max_msg_size`. */
 const ABOVE_MAX_SIZE = 10_054
 
-const NO_ROOM = /maximum (?:messages|bytes)|resource|insufficient/
+const NO_CAPACITY = /maximum (?:messages|bytes)|resource|insufficient/
 
 const noStream = (subject: string): Transient =>
   blocked(
@@ -70,7 +70,7 @@ export const publishFailure = (address: Address, subject: string, error: unknown
       reason: `the message is larger than the stream of ${subject} allows; raise its max_msg_size`,
     })
   }
-  if (NO_ROOM.test(text)) {
+  if (NO_CAPACITY.test(text)) {
     return new Transient({
       reason: `the stream of ${subject} is full (${text}); let its consumers catch up, or raise its limits`,
     })

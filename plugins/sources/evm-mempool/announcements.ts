@@ -30,7 +30,7 @@ export class PendingAnnouncements implements SubscriptionListener<Sighting> {
   readonly maxWaiting = MAX_WAITING
   readonly read = readSighting
   readonly #changed = Latch.makeUnsafe(false)
-  readonly #room = Latch.makeUnsafe(true)
+  readonly #hasCapacity = Latch.makeUnsafe(true)
   readonly #proven = Latch.makeUnsafe(false)
   readonly #silent = Latch.makeUnsafe(false)
   #sightings: Array<Sighting> = []
@@ -97,8 +97,8 @@ export class PendingAnnouncements implements SubscriptionListener<Sighting> {
       this.#prove()
       this.#sightings.push(sighting)
       this.#changed.openUnsafe()
-      if (this.#sightings.length >= MAX_BUFFERED) this.#room.closeUnsafe()
-      return this.#room.await
+      if (this.#sightings.length >= MAX_BUFFERED) this.#hasCapacity.closeUnsafe()
+      return this.#hasCapacity.await
     })
   }
 
@@ -107,7 +107,7 @@ export class PendingAnnouncements implements SubscriptionListener<Sighting> {
     const sightings = this.#sightings
     this.#sightings = []
     this.#changed.closeUnsafe()
-    this.#room.openUnsafe()
+    this.#hasCapacity.openUnsafe()
     return sightings
   }
 

@@ -1,7 +1,7 @@
 import type { Cursor } from "../../../core/model/cursor.ts"
 import type { Gate } from "../../../core/model/policy.ts"
 import type { MonitorDefinition, NetworkDefinition } from "../../../core/model/resource.ts"
-import type { Lease, LateMintInput, MintInput, NewMatch } from "../../../core/storage/storage.ts"
+import type { Lease, LateCommitInput, CommitInput, NewMatch } from "../../../core/storage/storage.ts"
 import type { Stored, StoredMonitor, StoredSink } from "../../../core/storage/stored.ts"
 
 export const at = (primary: number, secondary = 0): Cursor => ({ primary, secondary })
@@ -30,7 +30,7 @@ export const match = (cursor: Cursor, over: Partial<NewMatch> = {}): NewMatch =>
 }
 
 /** A batch that ends at the primary of its last match, or at `upTo`. */
-export const batch = (matches: ReadonlyArray<NewMatch>, over: Partial<MintInput> = {}): MintInput => ({
+export const batch = (matches: ReadonlyArray<NewMatch>, over: Partial<CommitInput> = {}): CommitInput => ({
   upTo: over.upTo ?? at(matches.at(-1)?.cursor.primary ?? 0, 2_147_483_647),
   checkpoint: null,
   anchors: [],
@@ -43,8 +43,8 @@ export const batch = (matches: ReadonlyArray<NewMatch>, over: Partial<MintInput>
 
 export const late = (
   matches: ReadonlyArray<NewMatch & { readonly hash: string }>,
-  over: Partial<LateMintInput> = {},
-): LateMintInput => ({ anchors: [], matches, ...over })
+  over: Partial<LateCommitInput> = {},
+): LateCommitInput => ({ anchors: [], matches, ...over })
 
 export const network = (id: string, config: NetworkDefinition["config"] = {}): Stored<NetworkDefinition> => ({
   definition: { id, module: "test-source", config, journalDepth: null },

@@ -13,7 +13,7 @@ import { gates } from "./contract/gates.ts"
 import { leases } from "./contract/leases.ts"
 import { letters } from "./contract/letters.ts"
 import { lookups } from "./contract/lookups.ts"
-import { minting } from "./contract/committing.ts"
+import { committing } from "./contract/committing.ts"
 import { orm } from "./contract/orm.ts"
 import { ownership } from "./contract/ownership.ts"
 import { paging } from "./contract/paging.ts"
@@ -32,7 +32,7 @@ const parts = {
   ownership,
   leases,
   progress,
-  minting,
+  committing,
   lookups,
   gates,
   settling,

@@ -78,9 +78,9 @@ export class Backfills {
     round: Round,
   ) {
     const monitor = this.monitors[this.#started.size]
-    if (monitor === undefined || !KINDS.has(round.event._tag) || simulation.minted < 1) return round
+    if (monitor === undefined || !KINDS.has(round.event._tag) || simulation.committed < 1) return round
     const random = this.#random
-    const from = random.between(0, Math.max(0, simulation.minted - 2 * DEEPEST))
+    const from = random.between(0, Math.max(0, simulation.committed - 2 * DEEPEST))
     this.#started.set(monitor, from)
     yield* driver.change("add a monitor", ({ resources }) => resources.putMonitor(monitorDefinition(monitor)))
     yield* driver.change(`backfill ${monitor.id} from ${from}`, ({ resources }) =>

@@ -15,7 +15,7 @@ const resumesLate: Mutant = {
 }
 
 const unordered: Mutant = {
-  name: "a backfill mints a piece in the wrong order",
+  name: "a backfill commits a piece in the wrong order",
   needsBackfills: true,
   about: new Set(["Pause"]),
   shows: /the backfill of .* out of order|past-\d+: .* came behind/,

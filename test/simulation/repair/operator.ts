@@ -59,7 +59,7 @@ export const operate = Effect.fnUntraced(function* (simulation: Simulation, driv
   // A fork may then retract what the backup holds.
   if (round.event._tag === "Chain") yield* guide.backUp
   if (random.chance(0.3)) yield* releaseHeld
-  if (simulation.minted < 1 || random.chance(0.6)) {
+  if (simulation.committed < 1 || random.chance(0.6)) {
     const [what, edit] = random.pick(MISTAKES)
     yield* driver.change(what, ({ resources }) => edit(resources, random))
     return round
@@ -68,6 +68,6 @@ export const operate = Effect.fnUntraced(function* (simulation: Simulation, driv
   yield* untilBackfillsEnd(simulation, driver.life)
   yield* correctMistakes(driver)
   const sinks = random.shuffle(ROUTE.sinks).slice(random.between(0, 2))
-  yield* startRepair(driver, { from: random.between(0, simulation.minted - 1), sinks })
+  yield* startRepair(driver, { from: random.between(0, simulation.committed - 1), sinks })
   return { ...round, trigger: { point: `mintLate:${random.pick(["before", "after"])}`, passing: random.between(1, 3) } }
 })

@@ -129,7 +129,7 @@ export const endSilences = Effect.fnUntraced(function* (simulation: Simulation, 
   yield* apply(simulation, driver, (now) => ({ kind: "silences", id: "all", value: value(now) }))
   for (const id of SILENCES) yield* remove(id)
   mine(simulation, random, random.between(8, 16))
-  yield* waitWhile(() => simulation.minted < simulation.confirmed.number, PATIENCE_MS.read)
+  yield* waitWhile(() => simulation.committed < simulation.confirmed.number, PATIENCE_MS.read)
   if (point === null) return yield* remove("all")
   const { life } = driver
   simulation.points.arm({ point, passing: 1 }, () => life.die())

@@ -84,7 +84,7 @@ export class Routing {
   watchStorage(storage: Storage["Service"], life: Life): Storage["Service"] {
     const mint: typeof storage.mint = Effect.fnUntraced({ self: this }, function* (this: Routing, owner, input) {
       const to = this.now()
-      const after = (yield* storage.pipeline(NETWORK))!.minted!
+      const after = (yield* storage.pipeline(NETWORK))!.committed!
       this.#note(input.matches)
       // The write of a runtime that is killed may have been committed.
       return yield* Effect.onExit(storage.mint(owner, input), (exit) =>

@@ -53,7 +53,7 @@ export const edit = Effect.fnUntraced(function* (
   const drawn = drawEdit(simulation, random, kind)
   if (drawn === null) return
   if (kind !== "monitor" && random.chance(0.4)) {
-    rules.minting.closeUnsafe()
+    rules.committing.closeUnsafe()
     mine(simulation, random, random.between(2, 6))
     yield* waitWhile(() => !rules.hasReadAhead && !driver.life.isOver, READ_AHEAD_MS)
   }
@@ -62,5 +62,5 @@ export const edit = Effect.fnUntraced(function* (
   yield* driver.change(`edit ${kind}`, (parts) => Effect.flatMap(Effect.forkDetach(request(parts, drawn)), Fiber.join))
   yield* waitWhile(() => rules.isCommitting, Infinity)
   rules.requested = null
-  rules.minting.openUnsafe()
+  rules.committing.openUnsafe()
 })

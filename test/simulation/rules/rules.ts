@@ -1,7 +1,7 @@
 import { Effect, Latch } from "effect"
 import type { Cursor, Storage } from "../../../core/index.ts"
 import type { SourceRecord, SourceRun } from "../../../core/plugin/contract/source.ts"
-import type { MintInput } from "../../../core/storage/storage.ts"
+import type { CommitInput } from "../../../core/storage/storage.ts"
 import { deferralOf, DEFERRED } from "../../../plugins/sources/evm-rpc/following/slow-reads/stored.ts"
 import type { Life } from "../life.ts"
 import { NETWORK } from "../setup.ts"
@@ -43,7 +43,7 @@ export class Rules {
   /** The edit that the operator has asked for. */
   requested: Edit | null = null
   /** While it is closed, the source reads ahead of what is stored. */
-  readonly minting = Latch.makeUnsafe(true)
+  readonly committing = Latch.makeUnsafe(true)
   /** Where the network has been since the current commit of a change began; null between commits. */
   #positions: Array<Cursor> | null = null
   /** The lowest block with which a run has begun in that time. */
@@ -74,7 +74,7 @@ export class Rules {
   }
 
   get hasReadAhead(): boolean {
-    return this.#emitted > this.#simulation.minted
+    return this.#emitted > this.#simulation.committed
   }
 
   watchRun<S>(run: SourceRun<S>, life: Life): SourceRun<S> {
@@ -125,7 +125,7 @@ export class Rules {
     return {
       ...storage,
       mint: (owner, input) =>
-        this.minting.await.pipe(
+        this.committing.await.pipe(
           // In case the change waits for this commit.
           Effect.timeoutOption("20 seconds"),
           Effect.andThen(life.proceeds),
@@ -147,19 +147,19 @@ export class Rules {
     }
   }
 
-  #noteReminders({ anchors, matches }: Pick<MintInput, "anchors" | "matches">): void {
+  #noteReminders({ anchors, matches }: Pick<CommitInput, "anchors" | "matches">): void {
     for (const { primary, hash } of anchors) this.#hashes.set(primary, hash)
     for (const { id, cursor, payload } of matches)
       if (payload.includes('"reminder":'))
         this.reminders.set(id, { block: cursor.primary, hash: this.#hashes.get(cursor.primary)! })
   }
 
-  /** Records a change, and checks that its marks are where `minted` was at some moment of the commit. */
+  /** Records a change, and checks that its marks are where `committed` was at some moment of the commit. */
   #commit<A, E>(storage: Storage["Service"], edit: Edit, commit: Effect.Effect<A, E>) {
     const simulation = this.#simulation
     const positions: Array<Cursor> = (this.#positions = [])
     this.#resumed = Infinity
-    const notePosition = Effect.map(storage.pipeline(NETWORK), (row) => positions.push(row?.minted ?? START))
+    const notePosition = Effect.map(storage.pipeline(NETWORK), (row) => positions.push(row?.committed ?? START))
     const deferredFrom: Record<string, number> = {}
     const noteDeferrals = Effect.map(storage.records(NETWORK, { after: null, limit: 10_000 }), (records) => {
       for (const { interest, cursor } of deferralsIn(records))
@@ -175,10 +175,11 @@ export class Rules {
       yield* notePosition
       const earliest = Math.min(...positions.map(nextBlock))
       const { addsFrom = earliest, removesFrom = earliest } = mark ?? {}
-      const fits = (minted: Cursor) => Math.max(1, removesFrom) === minted.primary + 1 && addsFrom <= nextBlock(minted)
+      const fits = (committed: Cursor) =>
+        Math.max(1, removesFrom) === committed.primary + 1 && addsFrom <= nextBlock(committed)
       if (mark !== undefined && !positions.some(fits))
         simulation.violation(
-          `a change counts from ${addsFrom} and ${removesFrom}, but minted is ${JSON.stringify(positions)}`,
+          `a change counts from ${addsFrom} and ${removesFrom}, but committed is ${JSON.stringify(positions)}`,
         )
       const from = Math.max(earliest, addsFrom, removesFrom - 1)
       const change = {

@@ -54,7 +54,7 @@ export const killAt = Effect.fnUntraced(function* (
     if (cause !== "time")
       yield* edit(simulation, driver, random, cause === "reorganisation" ? random.pick(EDIT_KINDS) : cause)
     if (cause === "reorganisation") reorganise()
-    yield* waitWhile(() => !life.isOver && simulation.minted < simulation.confirmed.number, PATIENCE_MS.read)
+    yield* waitWhile(() => !life.isOver && simulation.committed < simulation.confirmed.number, PATIENCE_MS.read)
     yield* waitWhile(() => !life.isOver, cause === "time" ? PATIENCE_MS.time : PATIENCE_MS.follow)
   }
   simulation.points.disarm()
@@ -72,7 +72,7 @@ export const killsOnly = (points: ReadonlyArray<string>) =>
     yield* driver.start
     for (const point of points) {
       mine(simulation, random, 10)
-      yield* waitWhile(() => simulation.minted < simulation.confirmed.number, PATIENCE_MS.read)
+      yield* waitWhile(() => simulation.committed < simulation.confirmed.number, PATIENCE_MS.read)
       yield* killAt(simulation, driver, random, point)
     }
     mine(simulation, random, 10)
@@ -85,7 +85,7 @@ export const editsOnly = (kind: EditKind, count: number) =>
     yield* driver.start
     for (let i = 0; i < count; i++) {
       mine(simulation, random, 3)
-      yield* waitWhile(() => simulation.minted < simulation.confirmed.number, PATIENCE_MS.read)
+      yield* waitWhile(() => simulation.committed < simulation.confirmed.number, PATIENCE_MS.read)
       yield* edit(simulation, driver, random, kind)
     }
     mine(simulation, random, 10)

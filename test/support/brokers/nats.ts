@@ -62,13 +62,13 @@ export const startNats = Effect.fnUntraced(function* (options: NatsOptions = {})
     sink: { module: "nats", config },
     kill: Effect.suspend(() => server.kill),
     start: Effect.map(launch, (started) => void (server = started)),
-    fill: (room) =>
+    fill: (capacity) =>
       use(async (client) => {
         const { streams } = await jetstreamManager(client)
         const { state, config } = await streams.info(STREAM)
         // A limit below what the stream holds would delete its oldest messages.
         const held = Math.max(state.messages, config.max_msgs)
-        await streams.update(STREAM, { max_msgs: room === null ? -1 : held + room })
+        await streams.update(STREAM, { max_msgs: capacity === null ? -1 : held + capacity })
       }),
     consume: use(readAll),
   }

@@ -21,8 +21,8 @@ export interface TestBroker {
   readonly kill: Effect.Effect<void>
   /** Starts it again at the same address, with what it has stored. */
   readonly start: Effect.Effect<void, never, Scope.Scope>
-  /** Makes it store about `room` more messages, and refuse the rest. Null makes room for all again. */
-  readonly fill: (room: number | null) => Effect.Effect<void>
+  /** Makes it store about `capacity` more messages, and refuse the rest. Null makes room for all again. */
+  readonly fill: (capacity: number | null) => Effect.Effect<void>
   /** All that it has stored since the test began, in its order. Not called between `kill` and `start`, nor while it is full. */
   readonly consume: Effect.Effect<ReadonlyArray<Consumed>>
 }

@@ -17,7 +17,7 @@ import { compareCursors, type Cursor, isAfter, minCursor, nextOf } from "../../.
 import { expectsKeys, isAlertGate, observesMisses } from "../../../model/gate.ts"
 import { type NetworkFault, OwnedNetwork } from "../../ownership/owned-network.ts"
 import type { Anchor, DeferredEvents, LateBatch } from "../../../plugin/contract/source.ts"
-import type { LateMintInput } from "../../../storage/storage.ts"
+import type { LateCommitInput } from "../../../storage/storage.ts"
 import { outboxSinkOf } from "../../../storage/operations/outbox.ts"
 import { COMMIT_SIZE } from "../chunks.ts"
 import { noteFinding } from "../findings.ts"
@@ -89,7 +89,7 @@ const noteGaps = (series: OpenSeries, compiled: CompiledMonitor): void => {
  */
 export const makeAlerts = Effect.fnUntraced(function* (
   blocks: BlockTimes,
-  commitLate: (input: LateMintInput, onFound?: (matches: number) => void) => Effect.Effect<void, NetworkFault>,
+  commitLate: (input: LateCommitInput, onFound?: (matches: number) => void) => Effect.Effect<void, NetworkFault>,
 ) {
   const { network, owner, storage, metrics } = yield* OwnedNetwork
   const monitors = yield* NetworkMonitors
@@ -101,7 +101,7 @@ export const makeAlerts = Effect.fnUntraced(function* (
   let open: ReadonlyMap<string, OpenSeries> = new Map()
   /** Whether the network may have a series. It is false once the database is known to have none. */
   let isUsed = true
-  /** Whether resolutions of a backfill wait for room at a sink. */
+  /** Whether resolutions of a backfill wait for capacity at a sink. */
   let isResolving = false
   /** Whether monitors or lists have changed since all series were last read. */
   let hasChanged = true
@@ -234,13 +234,13 @@ export const makeAlerts = Effect.fnUntraced(function* (
     /** Notes a change of monitors or lists, so that a late batch also does the work of `resolveEnded`. */
     noteChange: (): void => void (hasChanged = true),
 
-    /** Whether an alert may be waiting for the end of a silence, or for room at a sink. */
+    /** Whether an alert may be waiting for the end of a silence, or for capacity at a sink. */
     isAnyWaiting: (): boolean =>
       isResolving ||
       open.values().some(({ silenced, silencedKeys }) => (silenced?.size ?? 0) + (silencedKeys?.size ?? 0) > 0),
 
     /**
-     * Whether `resolveEnded` may have work now for an alert that waits for the end of a silence, or for room at a sink.
+     * Whether `resolveEnded` may have work now for an alert that waits for the end of a silence, or for capacity at a sink.
      */
     mayBeDue: (): boolean => isResolving || open.values().some((series) => mayHaveEnded(fold, series)),
 
@@ -332,7 +332,7 @@ export const makeAlerts = Effect.fnUntraced(function* (
       observations: ReadonlyArray<Observation>,
       anchors: ReadonlyArray<Anchor> | null,
       onFound?: (matches: number) => void,
-      judged?: LateMintInput["judged"],
+      judged?: LateCommitInput["judged"],
     ) {
       // An edited monitor may judge deferred events before its first batch.
       yield* beginLate(all, new Set(observations.map(({ monitor }) => monitor)), true)

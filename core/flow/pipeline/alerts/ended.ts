@@ -1,6 +1,6 @@
 import { Clock, Effect } from "effect"
 import { type NetworkFault, OwnedNetwork } from "../../ownership/owned-network.ts"
-import type { LateMintInput } from "../../../storage/storage.ts"
+import type { LateCommitInput } from "../../../storage/storage.ts"
 import type { KeyState } from "../../../rules/gates/alert-state.ts"
 import { COMMIT_SIZE } from "../chunks.ts"
 import { hasWait } from "../confirmer.ts"
@@ -11,14 +11,14 @@ import { Fold } from "../../../rules/gates/fold.ts"
 const PACED_BACKLOG = 64
 
 /** How many resolutions of a backfill the sinks of these alerts can take now. */
-const roomFor = Effect.fnUntraced(function* (firing: ReadonlyArray<KeyState>) {
+const capacityFor = Effect.fnUntraced(function* (firing: ReadonlyArray<KeyState>) {
   const { network, storage } = yield* OwnedNetwork
-  let room = COMMIT_SIZE
+  let capacity = COMMIT_SIZE
   for (const sink of new Set(firing.flatMap((state) => state.firing!.sinks))) {
     const { rows } = yield* storage.countOwed(network, sink, { afterSeq: 0, limit: PACED_BACKLOG })
-    room = Math.min(room, PACED_BACKLOG - rows)
+    capacity = Math.min(capacity, PACED_BACKLOG - rows)
   }
-  return room
+  return capacity
 })
 
 /**
@@ -28,7 +28,7 @@ const roomFor = Effect.fnUntraced(function* (firing: ReadonlyArray<KeyState>) {
  */
 export const resolveEndedSeries = Effect.fnUntraced(function* (
   fold: Fold,
-  commitLate: (input: LateMintInput) => Effect.Effect<void, NetworkFault>,
+  commitLate: (input: LateCommitInput) => Effect.Effect<void, NetworkFault>,
 ) {
   const { network, storage } = yield* OwnedNetwork
   const all = yield* storage.alertSeries(network)
@@ -38,10 +38,10 @@ export const resolveEndedSeries = Effect.fnUntraced(function* (
       const firing = yield* storage.firingKeys(network, series.id, COMMIT_SIZE)
       if (firing.length === 0) break
       // The others cannot wait: the monitor may fire for the same key again, and that must come after the resolution.
-      const room = series.endReason === "backfill_ended" ? yield* roomFor(firing) : COMMIT_SIZE
-      isUnfinished ||= room === 0
-      if (room === 0) break
-      for (const state of firing.slice(0, room)) fold.close(series, state)
+      const capacity = series.endReason === "backfill_ended" ? yield* capacityFor(firing) : COMMIT_SIZE
+      isUnfinished ||= capacity === 0
+      if (capacity === 0) break
+      for (const state of firing.slice(0, capacity)) fold.close(series, state)
       const { matches, states } = fold.take()
       yield* commitLate({ anchors: [], matches: [], alerts: { matches, states: { ...states!, afterEnd: true } } })
     }
@@ -51,12 +51,12 @@ export const resolveEndedSeries = Effect.fnUntraced(function* (
 
 /** Resolves the alerts of the series that have ended, for a network without a pipeline. It only stores the matches. */
 export const resolveWithoutPipeline = Effect.fnUntraced(function* (monitors: NetworkMonitors["Service"]) {
-  const { network, owner, storage, onShown } = yield* OwnedNetwork
+  const { network, owner, storage, onPublished } = yield* OwnedNetwork
   const waiting = new Set((yield* storage.oldestUnconfirmed(network)).map(({ recipient }) => recipient))
   const mustWait = (sink: string) => waiting.has(sink) || hasWait(monitors, sink)
   yield* resolveEndedSeries(new Fold(network, monitors, yield* Clock.Clock), (input) =>
-    Effect.flatMap(storage.mintLate(owner, { ...input, mustWait }), ({ shown, feedPosition }) =>
-      shown > 0 ? onShown(feedPosition) : Effect.void,
+    Effect.flatMap(storage.mintLate(owner, { ...input, mustWait }), ({ published, feedPosition }) =>
+      published > 0 ? onPublished(feedPosition) : Effect.void,
     ),
   )
 })

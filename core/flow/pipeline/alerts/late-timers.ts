@@ -2,7 +2,7 @@ import { Effect } from "effect"
 import { type Cursor, nextOf } from "../../../model/cursor.ts"
 import { type NetworkFault, OwnedNetwork } from "../../ownership/owned-network.ts"
 import type { Anchor, DeferredEvents } from "../../../plugin/contract/source.ts"
-import type { LateMintInput } from "../../../storage/storage.ts"
+import type { LateCommitInput } from "../../../storage/storage.ts"
 import type { Pass } from "./pass.ts"
 import { runTimers, timersOf } from "./timers.ts"
 
@@ -22,7 +22,7 @@ export const runLateTimers = Effect.fnUntraced(function* (
   { fold, blocks, open, repeatOf }: Pick<Pass, "fold" | "blocks" | "open" | "repeatOf">,
   { interest, from, next }: DeferredEvents,
   { committed, end, time }: Bounds,
-  commitLate: (input: LateMintInput) => Effect.Effect<void, NetworkFault>,
+  commitLate: (input: LateCommitInput) => Effect.Effect<void, NetworkFault>,
 ) {
   const owned = yield* OwnedNetwork
   const series = open.get(interest)

@@ -1,6 +1,6 @@
 import { Effect } from "effect"
 import { type NetworkFault, OwnedNetwork } from "../../ownership/owned-network.ts"
-import type { LateMintInput } from "../../../storage/storage.ts"
+import type { LateCommitInput } from "../../../storage/storage.ts"
 import { COMMIT_SIZE } from "../chunks.ts"
 import { withoutNeedless } from "../held/announcements.ts"
 import { type AlertOfKey, alertOfKey, type Fold, type OpenSeries } from "../../../rules/gates/fold.ts"
@@ -42,7 +42,7 @@ const nextFreeKeys = Effect.fnUntraced(function* (
 export const sendUnsilenced = Effect.fnUntraced(function* (
   fold: Fold,
   series: OpenSeries,
-  commitLate: (input: LateMintInput) => Effect.Effect<void, NetworkFault>,
+  commitLate: (input: LateCommitInput) => Effect.Effect<void, NetworkFault>,
 ) {
   const { network, storage } = yield* OwnedNetwork
   while (true) {

@@ -20,7 +20,7 @@ import { Clock, Effect } from "effect"
 import type { Firing } from "../../../rules/gates/alert-state.ts"
 import type { NewMatch } from "../../../rules/gates/emission.ts"
 import type { HeldMatch, Hold } from "../../../storage/operations/held-matches.ts"
-import type { LateMintInput } from "../../../storage/storage.ts"
+import type { LateCommitInput } from "../../../storage/storage.ts"
 import { readFirings } from "../../delivery/envelope.ts"
 import { type NetworkFault, OwnedNetwork } from "../../ownership/owned-network.ts"
 import { opensIncidents } from "../../sinks/sink-handle.ts"
@@ -129,7 +129,7 @@ export const makeHeld = Effect.gen(function* () {
   }
 
   const release = Effect.fnUntraced(function* (
-    commitLate: (input: LateMintInput) => Effect.Effect<unknown, NetworkFault>,
+    commitLate: (input: LateCommitInput) => Effect.Effect<unknown, NetworkFault>,
   ) {
     const all = yield* readAll
     const subjects = [...Map.groupBy(all, ({ sink, subject }) => `${sink} ${subject}`).values()]

@@ -39,7 +39,7 @@ const newsAmong = (changed: ReadonlyArray<string>, monitors: Monitors): Readonly
  *
  * @param changed the ids of the monitors that the refresh has added, replaced or removed. One that another address has too
  * is not among them, so that the new owner of twenty contracts is one message.
- * @param unwatched the holdings without room, if the address has only now run out of it
+ * @param unwatched the holdings without capacity, if the address has only now run out of it
  */
 export const refreshNotice = (
   { network, written: { address, name } }: WatchTarget,
@@ -77,6 +77,6 @@ export const refreshNotice = (
   }
 }
 
-/** Writes the note that names the holdings for which an address has no room. */
+/** Writes the note that names the holdings for which an address has no capacity. */
 export const unwatchedNote = (holdings: ReadonlyArray<string>, shown = Infinity): string =>
   `The address has no room for more tokens, so these are not watched, or cannot page: ${firstFew(holdings, shown, (one) => defang(one, MAX_LENGTH))}. In the preset funds-leaving, list those that matter under tokens, or make room with exclude.`

@@ -24,7 +24,7 @@ export const hitsOf = ({ session, network }: Group): Remote<BulkHits> => ({
       ...(["monitor", "revision", "key", "consumed", "from", "to"] as const).map((field) =>
         ranges.map((range) => range[field]),
       ),
-      ranges.map(({ room }) => room?.toString() ?? null),
+      ranges.map(({ remaining }) => remaining?.toString() ?? null),
     ])
     const found = tuples.map((tuple) => SESSION_HIT.decode(tuple))
     const byRange = Map.groupBy(found, ({ place }) => place - 1)

@@ -64,12 +64,12 @@ export const sql = {
     WHERE n.monitor = u.monitor AND n.id = u.id`,
   sessionHits: `SELECT ${SESSION_HIT.postgres}
     FROM unnest($2::text[], $3::text[], $4::text[], $5::integer[], $6::bigint[], $7::bigint[], $8::text[])
-      WITH ORDINALITY u(monitor, revision, gate_key, consumed, first, last, room, place)
+      WITH ORDINALITY u(monitor, revision, gate_key, consumed, first, last, remaining, place)
     CROSS JOIN LATERAL (SELECT h.network, h.pk, h.id, h.primary_pos, h.secondary_pos, h.event_time, h.amount,
         h.distinct_value FROM gate_hits h
       WHERE h.monitor = u.monitor AND h.revision = u.revision
       AND h.gate_key = u.gate_key AND h.consumed = u.consumed AND h.event_time >= u.first AND h.event_time <= u.last
-      AND (u.room IS NULL OR u.room::numeric < (SELECT sum(t.amount::numeric) FROM gate_hits t
+      AND (u.remaining IS NULL OR u.remaining::numeric < (SELECT sum(t.amount::numeric) FROM gate_hits t
         WHERE t.monitor = u.monitor AND t.revision = u.revision
         AND t.gate_key = u.gate_key AND t.consumed = u.consumed AND t.event_time >= u.first AND t.event_time <= u.last))
       OFFSET 0) n

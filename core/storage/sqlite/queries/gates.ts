@@ -31,8 +31,8 @@ export const makeHits = (native: Native) => {
     },
 
     hitsIn: (ranges) =>
-      ranges.map(({ monitor, revision, key, consumed, from, to, room }) =>
-        room !== null && heldTotal.get(monitor, revision, key, from, to)![0] * MARGIN < room
+      ranges.map(({ monitor, revision, key, consumed, from, to, remaining }) =>
+        remaining !== null && heldTotal.get(monitor, revision, key, from, to)![0] * MARGIN < remaining
           ? []
           : sessionHits.all(monitor, revision, key, consumed, from, to).map((tuple) => HIT.decode(tuple)),
       ),

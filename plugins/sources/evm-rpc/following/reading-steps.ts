@@ -101,7 +101,7 @@ export const makeReadingSteps = (parts: FollowerParts, emitter: Emitter, { prove
     }
     factories.forgetAfter(cursor())
     for (let i = 0; i < ROUND_RANGES && next() <= deepEnd; i++) {
-      if (audit !== null) yield* audit.room
+      if (audit !== null) yield* audit.untilCapacity
       const invalidated = yield* emitNextRange(limit(deepEnd, yield* currentRouting))
       if (invalidated !== null) return invalidated
     }

@@ -39,11 +39,11 @@ const Memory = Schema.Struct({
   coveredFrom: Schema.optionalKey(Schema.Finite),
   /** What the address was recognised as. */
   kinds: Schema.optionalKey(Schema.Array(Schema.String)),
-  /** The tokens for which there was no room. */
+  /** The tokens for which there was no capacity. */
   surplus: Schema.optionalKey(
     Schema.Array(Schema.Struct({ address: Schema.String, symbol: Schema.NullOr(Schema.String) })),
   ),
-  /** Why each token that waits for room to page may do so. Release 0.7.0 stored neither this nor the next key. */
+  /** Why each token that waits for capacity to page may do so. Release 0.7.0 stored neither this nor the next key. */
   lowered: Schema.optionalKey(Schema.Record(Schema.String, Schema.Literals(["used", "held"]))),
   /** Whether an inspection has ever met more tokens than it could check or remember. */
   hasSkippedTokens: Schema.optionalKey(Schema.Boolean),

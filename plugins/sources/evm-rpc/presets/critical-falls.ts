@@ -27,8 +27,8 @@ export interface Scope {
   /** The amount that is only dust, as an expression. */
   readonly dust: string
   readonly hasLongWindow: boolean
-  /** How many more reads the window has room for. */
-  readonly room: number
+  /** How many more reads the window has capacity for. */
+  readonly capacity: number
 }
 
 const FALL = "highest.balance.fall"
@@ -61,7 +61,7 @@ const unitOf = ({ decimals }: Holding): bigint => 10n ** BigInt(decimals)
  */
 export const holdingLevels = (own: Holding, all: ReadonlyArray<Holding>, scope: Scope): Levels => {
   const valued = own.worth === null ? [] : all.filter((one) => one !== own && one.worth !== null)
-  const others = valued.slice(0, Math.min(MAX_OTHERS, scope.room))
+  const others = valued.slice(0, Math.min(MAX_OTHERS, scope.capacity))
   const nameOf = ({ variant }: Holding) => `other_${variant}`
   const hundredths = others.map((other) => {
     const lowest = `lowest.${nameOf(other)}`

@@ -109,9 +109,9 @@ export const fundsLeaving = preset({
     const assets = [coinOf(holder), ...assetsOf(holder, tokens)]
     const { pooled } = holder.facts
     const levelsOf = (asset: Asset, dust: string): Levels => {
-      const scope = { dust, hasLongWindow: windowMs < LONG_WINDOW.ms, room: Math.max(0, maxReads - 1) }
+      const scope = { dust, hasLongWindow: windowMs < LONG_WINDOW.ms, capacity: Math.max(0, maxReads - 1) }
       const isCash = pooled?.asset === (asset.token?.address.toLowerCase() ?? null)
-      return isCash && scope.room > 0
+      return isCash && scope.capacity > 0
         ? cashLevels(holder.address, pooled!, asset, scope)
         : holdingLevels(asset, assets, scope)
     }

@@ -76,7 +76,7 @@ export class BlockWindow {
     let running = 0
     const readNext: Effect.Effect<void, E> = Effect.uninterruptibleMask((restore) =>
       Effect.gen({ self: this }, function* () {
-        while (running >= LEAST[kind] && !this.#hasRoom(kind)) {
+        while (running >= LEAST[kind] && !this.#hasCapacity(kind)) {
           this.#ended.closeUnsafe()
           yield* restore(this.#ended.await)
         }
@@ -109,7 +109,7 @@ export class BlockWindow {
     return results
   })
 
-  #hasRoom(kind: Kind): boolean {
+  #hasCapacity(kind: Kind): boolean {
     return this.#inFlight < this.#width && this.#heldBytes + (this.#expectedBytes.get(kind) ?? Infinity) <= BUDGET
   }
 

@@ -63,7 +63,7 @@ const afterRefusal = (share: Share, kind: FailureKind, now: number, retryAfterMs
   return kind === "missing" ? { ...share, pausedUntil: Math.max(share.pausedUntil, now + LAGGING_PAUSE_MS) } : share
 }
 
-const hasRoom = ({ limit, inFlight, pausedUntil }: Share, now: number): boolean =>
+const hasCapacity = ({ limit, inFlight, pausedUntil }: Share, now: number): boolean =>
   inFlight < limit && pausedUntil <= now
 
 /** A range with what the interests of `routing` need of it. */
@@ -256,14 +256,14 @@ export class RangesAhead {
     }
     while (this.#from <= this.#to && this.#pieces.length < this.#window) {
       const by = this.#choose(this.#from, routing, now, null)
-      if (by === null || !this.#hasRoom(by, routing)) break
+      if (by === null || !this.#hasCapacity(by, routing)) break
       assign(this.#add(this.#from, by, routing), by)
     }
     return launched
   }
 
   /** Whether another range fits in the memory budget. */
-  #hasRoom(by: RpcNode, routing: Routing): boolean {
+  #hasCapacity(by: RpcNode, routing: Routing): boolean {
     const bytes = this.#allowance(this.#size(by, routing), routing)
     return this.#pieces.length < MIN_WINDOW || this.#held + bytes <= BUDGET[routing.need]
   }
@@ -313,7 +313,7 @@ export class RangesAhead {
   #choose(from: number, { logs }: Routing, now: number, avoid: RpcNode | null): RpcNode | null {
     const ready = this.#nodes.ready({ from })
     const serving = ready.filter((node) => !refusesAny(node, logs.filters))
-    const free = (serving.length === 0 ? ready : serving).filter((node) => hasRoom(this.#share(node), now))
+    const free = (serving.length === 0 ? ready : serving).filter((node) => hasCapacity(this.#share(node), now))
     const others = free.filter((node) => node !== avoid)
     const load = (node: RpcNode) => this.#share(node).inFlight / this.#share(node).limit
     return (others.length === 0 ? free : others).reduce<RpcNode | null>(

@@ -152,7 +152,7 @@ export const findHoldings = Effect.fnUntraced(function* (
     if (DOLLARS.has(mint) || WRAPPED_SOL.has(mint)) return "major"
     return isFrozen || decimals > MAX_DECIMALS || (decimals === 0 && amount <= 1n) ? "odd" : "other"
   })
-  const room = MAX_TOKENS - major.length
+  const capacity = MAX_TOKENS - major.length
   const beyond = new Set(other.filter(({ mint }) => !settled.includes(mint)).slice(MAX_CANDIDATES))
   const candidates = yield* Effect.forEach(
     other.filter((token) => !beyond.has(token)),
@@ -162,7 +162,7 @@ export const findHoldings = Effect.fnUntraced(function* (
       return {
         ...token,
         isRevocable: token.programId !== TOKEN_PROGRAMS[0] && (yield* Effect.orElseSucceed(delegate, () => null)),
-        activity: other.length > room ? yield* Effect.orElseSucceed(activity, () => 1) : 1,
+        activity: other.length > capacity ? yield* Effect.orElseSucceed(activity, () => 1) : 1,
       }
     }),
     { concurrency: 4 },
@@ -170,7 +170,7 @@ export const findHoldings = Effect.fnUntraced(function* (
   const ranked = candidates
     .filter(({ isRevocable }) => isRevocable === false)
     .toSorted((a, b) => emptyLast(a, b) || Number(b.hasDelegate) - Number(a.hasDelegate) || b.activity - a.activity)
-  const further = ranked.slice(room).map((token) => ({ ...token, accounts: [], delegated: [] }))
+  const further = ranked.slice(capacity).map((token) => ({ ...token, accounts: [], delegated: [] }))
   const revocable = candidates.filter(({ isRevocable }) => isRevocable)
   // A known token whose mint could not be read is in no list, so its monitor stays as it is.
   const unread = candidates.filter(({ isRevocable, mint }) => isRevocable === null && !settled.includes(mint))
@@ -179,7 +179,7 @@ export const findHoldings = Effect.fnUntraced(function* (
     revocable,
     unread,
     unexamined: [...beyond].filter(({ amount }) => amount > 0n).slice(0, MAX_CANDIDATES),
-    watched: [...major, ...ranked.slice(0, room), ...further],
+    watched: [...major, ...ranked.slice(0, capacity), ...further],
     blindSpots: [
       ...leftOut(odd, "that are frozen, NFTs or only dust"),
       ...leftOut(isWatch ? [] : revocable, "that their makers can take back"),

@@ -13,7 +13,7 @@ import type {
   WatchedHolder,
 } from "../../../../core/plugin/index.ts"
 import { type Nodes, orUnavailable } from "../../../shared/json-rpc/index.ts"
-import { MAX_EMPTY, shareRoom, TOKEN_ROOM } from "../../../shared/token-room.ts"
+import { MAX_EMPTY, shareCapacity, TOKEN_CAPACITY } from "../../../shared/token-capacity.ts"
 import { TOKEN_PROGRAMS } from "../associated-accounts.ts"
 import { getAccounts, type Holdings, type Token } from "./holdings.ts"
 import { DOLLARS, WRAPPED_SOL } from "./tokens.ts"
@@ -55,8 +55,8 @@ export const judgeHoldings = (
   const { revocable = [], unread = [] } = found
   const doubtful = vouched === undefined ? unread : [...unread, ...revocable]
   const tokens = [...found.watched, ...doubtful.map((token) => ({ ...token, warnsOnly: !isVouched(token) }))]
-  const roomless = tokens.filter((token) => isVouched(token) || (before === null && !token.warnsOnly))
-  const first = new Set([...(before?.first ?? []), ...roomless.map(({ mint }) => mint)])
+  const needNoCapacity = tokens.filter((token) => isVouched(token) || (before === null && !token.warnsOnly))
+  const first = new Set([...(before?.first ?? []), ...needNoCapacity.map(({ mint }) => mint)])
   const held = new Set(found.all.flatMap(({ mint, amount }) => (amount > 0n ? mint : [])))
   const known = (before?.later ?? []).filter((mint) => !first.has(mint))
   const warns = (mint: string) => {
@@ -70,10 +70,10 @@ export const judgeHoldings = (
     .map((mint) => ({ mint, emptyAt: held.has(mint) || !warns(mint) ? undefined : (before?.emptyAt?.[mint] ?? now) }))
   const lacksPlace = ({ mint }: Token) => !first.has(mint) && !known.includes(mint) && !chosen.includes(mint)
   const waiting = tokens.filter((token) => lacksPlace(token) && held.has(token.mint))
-  const { admitted, displaced } = shareRoom(kept, waiting, now)
+  const { admitted, displaced } = shareCapacity(kept, waiting, now)
   // An empty account may be filled again, but gets only a place that nothing else wants.
   const empty = tokens.filter((token) => lacksPlace(token) && !held.has(token.mint))
-  const added = [...admitted, ...empty.slice(0, Math.max(0, TOKEN_ROOM - counted.length - admitted.length))]
+  const added = [...admitted, ...empty.slice(0, Math.max(0, TOKEN_CAPACITY - counted.length - admitted.length))]
   const later = [
     ...known.filter((mint) => !displaced.some((one) => one.mint === mint)),
     ...added.map(({ mint }) => mint),

@@ -469,7 +469,7 @@ export const declarations = (newStorage: NewStorage): void => {
   test("a match that a process without actions commits while its sink is FAILED reaches the action later", function* (start, feed) {
     const isCommitting = yield* Latch.make()
     const mayCommit = yield* Latch.make(true)
-    const web = yield* start({ readsAhead: true }, { beforeMint: Effect.andThen(isCommitting.open, mayCommit.await) })
+    const web = yield* start({ readsAhead: true }, { beforeCommit: Effect.andThen(isCommitting.open, mayCommit.await) })
     const worker = { ledgers: { credit: ["usdc"] } }
     yield* Effect.andThen((yield* start(worker)).stop, web.untilWatching)
 

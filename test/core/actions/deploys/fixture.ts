@@ -70,7 +70,7 @@ interface StorageHooks {
   /** Runs whenever the release is about to store definitions. */
   readonly beforeChange?: Effect.Effect<unknown>
   /** Runs whenever the release is about to commit a batch. */
-  readonly beforeMint?: Effect.Effect<unknown>
+  readonly beforeCommit?: Effect.Effect<unknown>
 }
 
 /** Starts a release on the test's database. */
@@ -78,7 +78,7 @@ type Start = (release: Release, hooks?: StorageHooks) => ReturnType<typeof start
 
 const withHooks = (
   storage: Layer.Layer<Storage, unknown>,
-  { beforeChange = Effect.void, beforeMint = Effect.void }: StorageHooks,
+  { beforeChange = Effect.void, beforeCommit = Effect.void }: StorageHooks,
 ) =>
   Layer.effect(
     Storage,
@@ -86,7 +86,7 @@ const withHooks = (
       Storage.of({
         ...real,
         change: (changes) => Effect.andThen(beforeChange, real.change(changes)),
-        mint: (owner, input) => Effect.andThen(beforeMint, real.mint(owner, input)),
+        mint: (owner, input) => Effect.andThen(beforeCommit, real.mint(owner, input)),
       }),
     ),
   ).pipe(Layer.provide(storage))

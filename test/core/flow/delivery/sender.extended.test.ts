@@ -48,7 +48,7 @@ const setUp = Effect.fnUntraced(function* (sink: Partial<SinkRuntime["sink"]>) {
     sinkHandle: () => handle,
     messages: { severityOf: () => "info", of: () => Effect.die("no message is asked for") },
     onGone: () => Effect.void,
-    onShown: () => Effect.void,
+    onPublished: () => Effect.void,
   })
   const sender = makeSender("out", services)
   const send = (first: Row, over: Partial<SendOptions> = {}) =>

@@ -125,20 +125,20 @@ describe("a change under way", () => {
   it.live("that deletes a sink leaves no row for it behind, also of what was matched before", () =>
     Effect.gen(function* () {
       const feed = new ScriptedFeed()
-      const minting = new Gate("open")
+      const committing = new Gate("open")
       const old = recorder("old")
       const present = recorder("new")
       const { runtime, storage } = yield* startOver(
-        ({ mint }) => ({ mint: (owner, input) => Effect.andThen(minting.pass, mint(owner, input)) }),
+        ({ mint }) => ({ mint: (owner, input) => Effect.andThen(committing.pass, mint(owner, input)) }),
         { plugins: [scriptedSource(feed)], resources: definitions([old.sink, present.sink]) },
       )
       const { putMonitor, deleteSink } = resourcesOf(runtime)
-      yield* minting.close
+      yield* committing.close
       feed.append([transfer(1)])
-      yield* minting.reached
+      yield* committing.reached
       yield* putMonitor(allTransfers(["new"]))
       yield* deleteSink("old")
-      yield* minting.open
+      yield* committing.open
       yield* waitForCheckpoint(runtime, "test", 1)
       assert.deepStrictEqual(old.values, [])
       assert.deepStrictEqual(present.values, [1])

@@ -12,10 +12,10 @@ import { waitUntil } from "../../../support/wait.ts"
 /** A monitor was edited, and is switched off while its first batch since is being committed. */
 const switchedOffInItsFirstCommit = Effect.gen(function* () {
   const feed = new ScriptedFeed()
-  const minting = new Gate("open")
+  const committing = new Gate("open")
   const { values, sink } = recorder("mine")
   const { runtime, storage } = yield* startOver(
-    ({ mint }) => ({ mint: (owner, input) => Effect.andThen(minting.pass, mint(owner, input)) }),
+    ({ mint }) => ({ mint: (owner, input) => Effect.andThen(committing.pass, mint(owner, input)) }),
     { plugins: [scriptedSource(feed)], resources: definitions([sink], { range: 1 }) },
   )
   const { putMonitor, monitors } = resourcesOf(runtime)
@@ -23,30 +23,30 @@ const switchedOffInItsFirstCommit = Effect.gen(function* () {
   feed.append([transfer(1)])
   yield* waitForCheckpoint(runtime, "test", 1)
   yield* putMonitor(edited(true))
-  yield* minting.close
+  yield* committing.close
   feed.append([transfer(2)])
-  yield* minting.reached
+  yield* committing.reached
   yield* putMonitor(edited(false))
-  return { feed, minting, runtime, storage, values, monitors, edited, putMonitor }
+  return { feed, committing, runtime, storage, values, monitors, edited, putMonitor }
 })
 
 describe("effectiveFrom", () => {
   it.live("of a monitor that was edited and edited back lies behind what the revision in between matched", () =>
     Effect.gen(function* () {
       const feed = new ScriptedFeed()
-      const minting = new Gate("open")
+      const committing = new Gate("open")
       const { values, sink } = recorder("mine")
       const { runtime } = yield* startOver(
-        ({ mint }) => ({ mint: (owner, input) => Effect.andThen(minting.pass, mint(owner, input)) }),
+        ({ mint }) => ({ mint: (owner, input) => Effect.andThen(committing.pass, mint(owner, input)) }),
         { plugins: [scriptedSource(feed)], resources: definitions([sink], { range: 1 }) },
       )
       const { putMonitor, monitors } = resourcesOf(runtime)
       const emitted = (batches: number) => waitUntil(`${batches} batches are emitted`, () => feed.emitted === batches)
       feed.append([transfer(1)])
       yield* waitForCheckpoint(runtime, "test", 1)
-      yield* minting.close
+      yield* committing.close
       feed.append([transfer(2)])
-      yield* minting.reached
+      yield* committing.reached
       // Blocks 3 and 4 wait behind it: one for the first revision, one for the edited one, which matches nothing.
       feed.append([transfer(3)])
       yield* emitted(3)
@@ -55,7 +55,7 @@ describe("effectiveFrom", () => {
       yield* emitted(4)
       yield* putMonitor(allTransfers(["mine"]))
       feed.append([transfer(5)])
-      yield* minting.open
+      yield* committing.open
       yield* waitForCheckpoint(runtime, "test", 5)
       assert.deepStrictEqual(values, [1, 2, 3, 5])
       assert.strictEqual((yield* monitors)[0]!.effectiveFrom?.primary, 4)
@@ -89,9 +89,9 @@ describe("effectiveFrom", () => {
 
   it.live("of a monitor that is switched off and on while its first batch is committed is that of its next one", () =>
     Effect.gen(function* () {
-      const { feed, minting, runtime, storage, monitors, edited, putMonitor } = yield* switchedOffInItsFirstCommit
+      const { feed, committing, runtime, storage, monitors, edited, putMonitor } = yield* switchedOffInItsFirstCommit
       const putting = yield* Effect.forkChild(putMonitor(edited(true)), { startImmediately: true })
-      yield* minting.open
+      yield* committing.open
       yield* Fiber.join(putting)
       yield* waitForCheckpoint(runtime, "test", 2)
       assert.isNull((yield* storage.resources).monitors[0]!.effectiveFrom)
@@ -106,9 +106,9 @@ describe("effectiveFrom", () => {
     "of a monitor that is switched off while its first batch is committed is not kept when it is switched on",
     () =>
       Effect.gen(function* () {
-        const { feed, minting, runtime, storage, values, monitors, edited, putMonitor } =
+        const { feed, committing, runtime, storage, values, monitors, edited, putMonitor } =
           yield* switchedOffInItsFirstCommit
-        yield* minting.open
+        yield* committing.open
         feed.append([transfer(3)])
         yield* waitForCheckpoint(runtime, "test", 3)
         yield* putMonitor(edited(true))

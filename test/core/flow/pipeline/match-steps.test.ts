@@ -51,7 +51,7 @@ describe("a large batch", () => {
     )
   })
 
-  it("stores each match once, in order, and before `minted` passes it", () => {
+  it("stores each match once, in order, and before `committed` passes it", () => {
     const matchesOf = ({ cursor }: SourceEvent) =>
       Array.from({ length: cursor.primary % 130 < 70 ? cursor.primary % 4 : 0 }, () => match(cursor))
     const found = transactionsOf(600, matchesOf)

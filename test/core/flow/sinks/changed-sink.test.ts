@@ -16,11 +16,11 @@ describe("a change of a sink", () => {
       const delivering = new Gate("closed")
       const offering = new Gate("open")
       const a = receiver("a", { before: (what) => (what === "+1" ? delivering.pass : Effect.never) })
-      let minted = 0
+      let committed = 0
       const { runtime } = yield* startOver(
         ({ mint, settle }) => ({
           mint: (owner, input) =>
-            Effect.tap(mint(owner, input), () => Effect.sync(() => (minted += input.matches.length))),
+            Effect.tap(mint(owner, input), () => Effect.sync(() => (committed += input.matches.length))),
           settle: (owner, input) =>
             input.offered.length === 0 ? settle(owner, input) : Effect.andThen(settle(owner, input), offering.pass),
         }),
@@ -29,7 +29,7 @@ describe("a change of a sink", () => {
       yield* delivering.reached
       yield* offering.close
       feed.append([transfer(2)])
-      yield* waitUntil("2 is minted", () => minted === 2)
+      yield* waitUntil("2 is committed", () => committed === 2)
       yield* delivering.open
       yield* offering.reached
       yield* resourcesOf(runtime).pauseSink("a")

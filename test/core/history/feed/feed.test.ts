@@ -44,10 +44,10 @@ describe("a subscription", () => {
         const stream = yield* Feed.use((feed) => feed.open({ kinds: items, after: null }))
         table.append("a", "match", "2")
         table.append("b", "match", "3")
-        yield* FeedHub.use((hub) => hub.shown("a", 2))
-        yield* FeedHub.use((hub) => hub.shown("b", 1))
+        yield* FeedHub.use((hub) => hub.published("a", 2))
+        yield* FeedHub.use((hub) => hub.published("b", 1))
         table.append("a", "retracted", "2")
-        yield* FeedHub.use((hub) => hub.shown("a", 3))
+        yield* FeedHub.use((hub) => hub.published("a", 3))
         const seen = yield* stream.pipe(Stream.take(3), Stream.runCollect)
         assert.deepStrictEqual(seen.filter((item) => item.network === "a").map(short), ["+2", "-2"])
         assert.deepStrictEqual(seen.filter((item) => item.network === "b").map(short), ["+3"])
@@ -60,7 +60,7 @@ describe("a subscription", () => {
       Effect.gen(function* () {
         for (let i = 1; i <= 5; i++) table.append("a", "match", `${i}`)
         table.trim("a", 2)
-        yield* FeedHub.use((hub) => hub.shown("a", 5))
+        yield* FeedHub.use((hub) => hub.published("a", 5))
         const all = yield* take({ kinds: items, after: "0" }, 3)
         assert.deepStrictEqual(all.map(short), ["+3", "+4", "+5"])
         const rest = yield* take({ kinds: items, after: all[0]!.position }, 2)
@@ -81,8 +81,8 @@ describe("a subscription", () => {
         table.append("b", "match", "3", "m")
         table.append("a", "retracted", "2", "n")
         table.append("a", "match", "4", "m")
-        yield* FeedHub.use((hub) => hub.shown("a", 4))
-        yield* FeedHub.use((hub) => hub.shown("b", 1))
+        yield* FeedHub.use((hub) => hub.published("a", 4))
+        yield* FeedHub.use((hub) => hub.published("b", 1))
         assert.deepStrictEqual(yield* ids({ network: "a", monitor: "m", kinds: items }, 2), ["+1", "+4"])
         assert.deepStrictEqual(yield* ids({ kinds: ["MatchRetracted"] }, 1), ["-2"])
         assert.deepStrictEqual(yield* ids({ network: "b", kinds: items }, 1), ["+3"])
@@ -108,8 +108,8 @@ describe("a subscription", () => {
         Effect.gen(function* () {
           for (let i = 1; i <= 100; i++) table.append("a", "match", `a${i}`)
           for (let i = 1; i <= 2; i++) table.append("b", "match", `b${i}`)
-          yield* FeedHub.use((hub) => hub.shown("a", 100))
-          yield* FeedHub.use((hub) => hub.shown("b", 2))
+          yield* FeedHub.use((hub) => hub.published("a", 100))
+          yield* FeedHub.use((hub) => hub.published("b", 2))
           const seen = (yield* take({ kinds: items, after: "0" }, 6)).map(short)
           assert.deepStrictEqual(seen, ["+a1", "+a2", "+a3", "+a4", "+b1", "+b2"])
         }),
@@ -121,7 +121,7 @@ describe("a subscription", () => {
     run((table) =>
       Effect.gen(function* () {
         table.append("a", "match", "1")
-        yield* FeedHub.use((hub) => hub.shown("a", 1))
+        yield* FeedHub.use((hub) => hub.published("a", 1))
         const [item] = yield* take({ kinds: items, after: "0" }, 1)
         for (const request of [{ network: "a", after: item!.position }, { after: "x" }]) {
           const error = yield* refused(request)
@@ -139,12 +139,12 @@ describe("a subscription", () => {
         table.create("a")
         const live = yield* follow({ kinds: items, after: null })
         table.append("a", "match", "1")
-        yield* FeedHub.use((hub) => hub.shown("a", 1))
+        yield* FeedHub.use((hub) => hub.published("a", 1))
         assert.deepStrictEqual(yield* next(live, 1), ["+1"])
         yield* Fiber.interrupt(live.fiber)
         const { pages } = table
         table.append("a", "match", "2")
-        yield* FeedHub.use((hub) => hub.shown("a", 2))
+        yield* FeedHub.use((hub) => hub.published("a", 2))
         yield* TestClock.adjust("3 seconds")
         assert.strictEqual(table.pages, pages)
         assert.deepStrictEqual((yield* take({ kinds: items, after: "0" }, 2)).map(short), ["+1", "+2"])
@@ -160,7 +160,7 @@ describe("a subscription", () => {
         yield* TestClock.adjust("1 second")
         table.broken = "disk on fire"
         table.append("a", "match", "1")
-        yield* FeedHub.use((hub) => hub.shown("a", 1))
+        yield* FeedHub.use((hub) => hub.published("a", 1))
         yield* TestClock.adjust("5 seconds")
         table.broken = null
         yield* TestClock.adjust("2 seconds")
@@ -177,7 +177,7 @@ describe("a stale position", () => {
         table.append("a", "match", "1", "m")
         table.append("a", "match", "2", "n")
         table.append("a", "match", "3", "m")
-        yield* FeedHub.use((hub) => hub.shown("a", 3))
+        yield* FeedHub.use((hub) => hub.published("a", 3))
         const [one] = yield* take({ kinds: items, after: "0" }, 1)
         table.trim("a", 2)
         const after = one!.position
@@ -228,10 +228,10 @@ describe("a stale position", () => {
           table.create("a")
           const live = yield* follow({ kinds: items, after: null })
           for (let i = 1; i <= 3; i++) table.append("a", "match", `${i}`)
-          yield* FeedHub.use((hub) => hub.shown("a", 3))
+          yield* FeedHub.use((hub) => hub.published("a", 3))
           assert.deepStrictEqual(yield* next(live, 1), ["+1"])
           for (let i = 4; i <= 40; i++) table.append("a", "match", `${i}`)
-          yield* FeedHub.use((hub) => hub.shown("a", 40))
+          yield* FeedHub.use((hub) => hub.published("a", 40))
           yield* TestClock.adjust("1 second")
           table.trim("a", 30)
           const seen: Array<string> = []
@@ -258,7 +258,7 @@ describe("a stale position", () => {
       (table) =>
         Effect.gen(function* () {
           for (let i = 1; i <= 40; i++) table.append("a", "match", `${i}`)
-          yield* FeedHub.use((hub) => hub.shown("a", 40))
+          yield* FeedHub.use((hub) => hub.published("a", 40))
           const [one] = yield* take({ kinds: items, after: "0" }, 1)
           let reads = 0
           table.beforePage = () => {
@@ -289,7 +289,7 @@ describe("checkpoints in the feed", () => {
         const hub = yield* FeedHub
         table.append("a", "match", "1")
         table.append("a", "match", "2")
-        yield* hub.shown("a", 2)
+        yield* hub.published("a", 2)
         yield* hub.checkpoint(checkpoint("a", 7))
         const seen = yield* Effect.all([live.next, live.next, live.next])
         assert.deepStrictEqual(seen.map(short), ["+1", "+2", "a@7"])
@@ -311,7 +311,7 @@ describe("checkpoints in the feed", () => {
         const first = yield* live.next
         assert.strictEqual(short(first), "a@8")
         table.append("a", "match", "2")
-        yield* hub.shown("a", 2)
+        yield* hub.published("a", 2)
         assert.deepStrictEqual((yield* take({ kinds: items, after: first.position }, 1)).map(short), ["+2"])
       }),
     ),
@@ -326,7 +326,7 @@ describe("checkpoints in the feed", () => {
           const live = yield* follow({ kinds: everything, after: null })
           const hub = yield* FeedHub
           for (let i = 1; i <= 50; i++) {
-            yield* hub.shown("a", table.append("a", "match", `${i}`))
+            yield* hub.published("a", table.append("a", "match", `${i}`))
             yield* hub.checkpoint(checkpoint("a", i))
             yield* hub.checkpoint(checkpoint("b", i))
             yield* TestClock.adjust("1 millis")

@@ -81,8 +81,8 @@ describe("the query of matches", () => {
           table.append("b", "match", "b1")
           const last = yield* page({ first: 2, after: first.endCursor })
           assert.deepStrictEqual([last.items.map(({ match }) => match.id), last.hasNextPage], [["a4"], false])
-          yield* FeedHub.use((hub) => hub.shown("a", 7))
-          yield* FeedHub.use((hub) => hub.shown("b", 1))
+          yield* FeedHub.use((hub) => hub.published("a", 7))
+          yield* FeedHub.use((hub) => hub.published("b", 1))
           const seen = yield* take({ kinds: items, after: last.endCursor }, 3)
           assert.deepStrictEqual(seen.map(short).toSorted(), ["+a5", "+b1", "-a1"])
           const again = yield* page({ first: 10, after: last.endCursor })
@@ -98,7 +98,7 @@ describe("the query of matches", () => {
     run((table) =>
       Effect.gen(function* () {
         for (let i = 1; i <= 3; i++) table.append("a", "match", `${i}`)
-        yield* FeedHub.use((hub) => hub.shown("a", 3))
+        yield* FeedHub.use((hub) => hub.published("a", 3))
         const { items: edges } = yield* page({ first: 10, after: null })
         assert.deepStrictEqual((yield* take({ kinds: items, after: edges[0]!.cursor }, 2)).map(short), ["+2", "+3"])
         const [one] = yield* take({ kinds: items, after: "0" }, 1)

@@ -35,7 +35,7 @@ const write = (table: FeedTable, random: Generator, groups: number) =>
         }
       }
       if (random.below(5) > 0) {
-        yield* hub.shown(network, told.get(network)!)
+        yield* hub.published(network, told.get(network)!)
         if (random.below(3) === 0)
           yield* hub.checkpoint({ network, cursor: { primary: told.get(network)!, secondary: 1 }, updatedAt: group })
       }
@@ -44,19 +44,19 @@ const write = (table: FeedTable, random: Generator, groups: number) =>
     for (const network of networks)
       for (const monitor of monitors)
         for (const kind of ["match", "retracted"] as const)
-          yield* hub.shown(network, table.append(network, kind, END, monitor))
+          yield* hub.published(network, table.append(network, kind, END, monitor))
   })
 
 /** Commits into a real database; every shown match stands at its own primary, which is its feed position. */
-class Minter implements Written {
+class Writer implements Written {
   readonly newest = new Map<string, number>()
   readonly items = new Map<string, Array<StoredFeedItem>>()
   readonly kinds = ["match"] as const
   readonly #owners = new Map<string, Owner>()
 
-  readonly mint = Effect.fnUntraced(
+  readonly commit = Effect.fnUntraced(
     { self: this },
-    function* (this: Minter, network: string, names: ReadonlyArray<{ readonly id: string; readonly monitor: string }>) {
+    function* (this: Writer, network: string, names: ReadonlyArray<{ readonly id: string; readonly monitor: string }>) {
       const store = yield* Storage
       let owner = this.#owners.get(network)
       if (owner === undefined) {
@@ -75,7 +75,7 @@ class Minter implements Written {
         sinks: [],
       }))
       const upTo = { primary: before + names.length, secondary: 1 }
-      const minted = yield* store.mint(owner, {
+      const committed = yield* store.mint(owner, {
         upTo,
         checkpoint: upTo,
         anchors: [],
@@ -84,16 +84,16 @@ class Minter implements Written {
         durable: new Set(),
         effective: [],
       })
-      assert.deepStrictEqual([minted.shown, minted.feedPosition], [names.length, before + names.length])
-      this.newest.set(network, minted.feedPosition)
+      assert.deepStrictEqual([committed.published, committed.feedPosition], [names.length, before + names.length])
+      this.newest.set(network, committed.feedPosition)
       const stored = yield* store.feedPage({ network, kinds: ["match"], after: before, limit: names.length })
       this.items.set(network, [...(this.items.get(network) ?? []), ...stored])
-      return minted.feedPosition
+      return committed.feedPosition
     },
   )
 
   /** Groups of random size on random networks, with the ends of all of them last. */
-  readonly write = Effect.fnUntraced({ self: this }, function* (this: Minter, random: Generator, groups: number) {
+  readonly write = Effect.fnUntraced({ self: this }, function* (this: Writer, random: Generator, groups: number) {
     const hub = yield* FeedHub
     for (let group = 0; group < groups; group++) {
       const network = networks[random.below(networks.length)]!
@@ -102,17 +102,17 @@ class Minter implements Written {
         id: `${network}${first + at}`,
         monitor: monitors[random.below(monitors.length)]!,
       }))
-      const position = yield* this.mint(network, names)
+      const position = yield* this.commit(network, names)
       if (random.below(5) > 0) {
-        yield* hub.shown(network, position)
+        yield* hub.published(network, position)
         yield* hub.checkpoint({ network, cursor: { primary: position, secondary: 1 }, updatedAt: group })
       }
       yield* pause(random, 30)
     }
     for (const network of networks)
-      yield* hub.shown(
+      yield* hub.published(
         network,
-        yield* this.mint(
+        yield* this.commit(
           network,
           monitors.map((monitor) => ({ id: END + monitor, monitor })),
         ),
@@ -159,8 +159,8 @@ describe("subscriptions", () => {
     ({ seed }) =>
       Effect.gen(function* () {
         const random = new Generator(seed)
-        const minter = new Minter()
-        yield* followWhile(minter, seed, 8, minter.write(random, 20)).pipe(
+        const writer = new Writer()
+        yield* followWhile(writer, seed, 8, writer.write(random, 20)).pipe(
           Effect.provide(onDatabase(anyLimits(random))),
         )
         return true
@@ -170,7 +170,7 @@ describe("subscriptions", () => {
 
   it.live("of 200 clients cost one read of each group that is written", () => {
     const reads = { pages: 0 }
-    const minter = new Minter()
+    const writer = new Writer()
     return Effect.gen(function* () {
       const feed = yield* Feed
       const hub = yield* FeedHub
@@ -189,8 +189,8 @@ describe("subscriptions", () => {
       for (let group = 0; group <= 20; group++) {
         if (group === 1) reads.pages = 0
         const names = Array.from({ length: 10 }, (_, at) => ({ id: `${group}-${at}`, monitor: "m" }))
-        const position = yield* minter.mint("a", names)
-        yield* hub.shown("a", position)
+        const position = yield* writer.commit("a", names)
+        yield* hub.published("a", position)
         while (latest.some((seen) => seen < position)) yield* Effect.yieldNow
       }
       assert.strictEqual(reads.pages, 20)

@@ -139,7 +139,7 @@ export class FeedTable implements Written {
         const cursor = checkpoint?.cursor ?? null
         return {
           network,
-          minted: cursor,
+          committed: cursor,
           checkpoint: cursor,
           checkpointAt: checkpoint?.at ?? 0,
           feedPosition: position,

@@ -62,7 +62,7 @@ export const makeStepper = Effect.fnUntraced(function* (network: string, monitor
     const processor = yield* makeProcessor({
       tracker: new CheckpointTracker(),
       checkpoints: { wake: () => {}, stored: () => Effect.void, flush: Effect.void, run: Effect.void },
-      room: () => null,
+      freeCapacity: () => null,
       dispatch: () => Effect.void,
       committed: () => committed,
       onCommitted: (cursor) => void (committed = cursor),
@@ -81,7 +81,7 @@ export const makeStepper = Effect.fnUntraced(function* (network: string, monitor
       } as RetryingStorage,
       status: new NetworkStatus(),
       metrics: new NetworkMetrics(network, yield* Effect.context<never>()),
-      onShown: (_position: number) => Effect.void,
+      onPublished: (_position: number) => Effect.void,
     } as OwnedNetwork["Service"]),
     Effect.provideService(NetworkMonitors, {
       interests,
@@ -107,7 +107,7 @@ export const makeStepper = Effect.fnUntraced(function* (network: string, monitor
   let running: { processor: Processor; fiber: Fiber.Fiber<void, NetworkFault | StaleBatch> } = yield* open
   const restart = Effect.gen(function* () {
     yield* Fiber.interrupt(running.fiber)
-    committed = (yield* storage.pipeline(network))!.minted!
+    committed = (yield* storage.pipeline(network))!.committed!
     running = yield* open
   })
   const allCommitted = Effect.suspend(() => Effect.raceFirst(running.processor.allCommitted, Fiber.join(running.fiber)))

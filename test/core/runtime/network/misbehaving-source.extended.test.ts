@@ -96,17 +96,17 @@ describe("a source", () => {
 
   it.live("that is interrupted at any step of an emit leaves nothing behind that the next run waits for", () =>
     Effect.gen(function* () {
-      const minting = Layer.mock(Storage, {
+      const committing = Layer.mock(Storage, {
         alertSeries: () => Effect.succeed([]),
         oldestUnconfirmed: () => Effect.succeed([]),
         records: () => Effect.succeed([]),
         database: "sqlite",
         databaseId: 1,
         generation: 0,
-        mint: () => Effect.succeed({ rows: [], silenced: [], feedPosition: 0, shown: 0 }),
+        mint: () => Effect.succeed({ rows: [], silenced: [], feedPosition: 0, published: 0 }),
       })
       const status = new NetworkStatus()
-      const built = yield* Layer.build(minting)
+      const built = yield* Layer.build(committing)
       const services = built.pipe(
         Context.add(OwnedNetwork, {
           network: "test",
@@ -118,7 +118,7 @@ describe("a source", () => {
           sinkHandle: SinkHandle.missing,
           messages: { severityOf: () => "info", of: () => Effect.die("no message is asked for") },
           onGone: () => Effect.void,
-          onShown: () => Effect.void,
+          onPublished: () => Effect.void,
         }),
         Context.add(NetworkMonitors, {
           interests: new InterestVersions(() => ({})),
@@ -149,7 +149,7 @@ describe("a source", () => {
         const processor = yield* makeProcessor({
           tracker: new CheckpointTracker(),
           checkpoints: { wake: () => {}, stored: () => Effect.void, flush: Effect.void, run: Effect.never },
-          room: () => 0,
+          freeCapacity: () => 0,
           dispatch: () => Effect.void,
           committed: () => null,
           onCommitted: () => {},

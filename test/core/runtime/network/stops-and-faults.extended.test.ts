@@ -160,14 +160,14 @@ describe("a fault at any time", () => {
       const first = Array.from({ length: 150 }, (_, i) => transfer(i))
       feed.append([], first, [transfer(150)])
       const without: Array<number> = []
-      let minted = 0
+      let committed = 0
       const { runtime } = yield* startOver(
         ({ mint, anchors }) => ({
           mint: (owner, input) =>
             Effect.tap(mint(owner, input), () =>
               Effect.forEach(new Set(input.matches.map(({ cursor }) => cursor.primary)), (primary) =>
                 Effect.map(anchors(owner.network, primary, 1), ([newest]) => {
-                  minted++
+                  committed++
                   if (newest?.primary !== primary) without.push(primary)
                 }),
               ),
@@ -176,7 +176,7 @@ describe("a fault at any time", () => {
         { plugins: [scriptedSource(feed)], resources: definitions([recorder("mine").sink], { range: 1 }) },
       )
       yield* waitForCheckpoint(runtime, "test", 3)
-      assert.isAtLeast(minted, 3)
+      assert.isAtLeast(committed, 3)
       assert.deepStrictEqual(without, [])
     }),
   )

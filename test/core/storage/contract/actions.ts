@@ -46,7 +46,7 @@ const endAll = Effect.fnUntraced(function* (action: string, state: string) {
   yield* Effect.promise(() => orm.em.fork().nativeUpdate(ActionDeliveryEntity, { action }, { state, settledAt }))
 }, Effect.scoped)
 
-const mintTo = Effect.fnUntraced(function* (owner: Owner, ...primaries: ReadonlyArray<number>) {
+const commitAt = Effect.fnUntraced(function* (owner: Owner, ...primaries: ReadonlyArray<number>) {
   const storage = yield* Storage
   return yield* storage.mint(
     owner,
@@ -62,9 +62,9 @@ export const actions = (test: Test): void => {
   test("a match for the sink actions is stored as delivered, with its event and a delivery to each subscribed action", () =>
     Effect.gen(function* () {
       const { storage, owner } = yield* started()
-      const minted = yield* mintTo(owner, 1, 2)
+      const committed = yield* commitAt(owner, 1, 2)
       assert.deepStrictEqual(
-        minted.rows.map(({ sink, slot }) => [sink, slot]),
+        committed.rows.map(({ sink, slot }) => [sink, slot]),
         [
           ["log", true],
           ["log", true],
@@ -113,7 +113,7 @@ export const actions = (test: Test): void => {
       assert.deepStrictEqual(yield* storage.matchState("m-1-0"), { canonical: true, life: 1 })
       assert.isNull(yield* storage.matchState("m-3-0"))
       // What stands is neither written nor told again; what nobody is subscribed to is told to nobody.
-      yield* mintTo(owner, 2)
+      yield* commitAt(owner, 2)
       const others = [match(at(3), { sinks, monitor: "burns" }), match(at(4), { sinks: ["actions"], monitor: "mints" })]
       yield* storage.mint(owner, batch([...others, match(at(5))], terms))
       assert.deepStrictEqual((yield* told).slice(2), ["m-3-0 → ", "m-4-0 → notify"])
@@ -148,7 +148,7 @@ export const actions = (test: Test): void => {
       const hits = [1, 2].map((n) => hit(at(n), gate, { time: n, sinks: ["actions"] }))
       const first = yield* storage.mint(owner, batch(hits.slice(0, 1), terms))
       const second = yield* storage.mint(owner, batch(hits.slice(1), terms))
-      assert.deepStrictEqual([first.rows, second.rows, second.shown], [[], [], 2])
+      assert.deepStrictEqual([first.rows, second.rows, second.published], [[], [], 2])
       assert.deepStrictEqual(yield* told, ["m-1-0 → credit, notify", "m-2-0 → credit, notify"])
       const { events } = yield* outbox
       const items = yield* storage.feedPage({ network: "net", ...everything })
@@ -171,7 +171,7 @@ export const actions = (test: Test): void => {
   test("what the chain takes back is told to the actions that got it, and each life in its turn", () =>
     Effect.gen(function* () {
       const { storage, owner } = yield* started()
-      yield* mintTo(owner, 1, 2, 3)
+      yield* commitAt(owner, 1, 2, 3)
       const back = Effect.fnUntraced(function* () {
         yield* settleAll(owner, yield* storage.owed("net", "log", all))
         yield* storage.invalidate(owner, { from: at(2), cause: "reorg" })
@@ -238,7 +238,7 @@ export const actions = (test: Test): void => {
     Effect.gen(function* () {
       const { storage, owner } = yield* started()
       yield* storage.mint(owner, batch([match(at(1), { sinks }), match(at(2), { sinks: ["actions"] })]))
-      yield* mintTo(owner, 3)
+      yield* commitAt(owner, 3)
       yield* storage.invalidate(owner, { from: at(2), cause: "reorg" })
       yield* retractAll(owner)
       assert.lengthOf(yield* storage.owed("net", "actions", all), 3)
@@ -266,7 +266,7 @@ export const actions = (test: Test): void => {
       yield* storage.mint(owner, batch([match(at(1))], terms))
       yield* Effect.yieldNow
       assert.strictEqual(yield* Queue.size(signals), 0)
-      yield* mintTo(owner, 2)
+      yield* commitAt(owner, 2)
       yield* Queue.take(signals)
       yield* storage.invalidate(owner, { from: at(1), cause: "reorg" })
       yield* retractAllTo(owner)
@@ -287,7 +287,7 @@ export const actions = (test: Test): void => {
   test("an event is kept with its match until all its deliveries have been over for as long as they are kept", () =>
     Effect.gen(function* () {
       const { storage, owner } = yield* started()
-      yield* mintTo(owner, 1, 2, 3, 4, 5)
+      yield* commitAt(owner, 1, 2, 3, 4, 5)
       yield* settleAll(owner, yield* storage.owed("net", "log", all))
       const far = at(100)
       yield* storage.mint(owner, batch([match(far, { sinks })], { ...terms, upTo: far, checkpoint: far }))
@@ -321,7 +321,7 @@ export const actions = (test: Test): void => {
       const { storage, owner } = yield* started()
       const other = yield* claim(storage, "other")
       yield* storage.begin(other, at(0))
-      yield* mintTo(owner, 1, 2)
+      yield* commitAt(owner, 1, 2)
       yield* storage.mint(owner, batch([match(at(3), { sinks: ["actions"], monitor: "mints" })], terms))
       yield* storage.mint(other, batch([match(at(1), { id: "o", sinks: ["actions"] })], terms))
       const open = (by: Parameters<typeof storage.debts>[0]) => Effect.map(storage.debts(by), (debts) => debts.actions)

@@ -4,7 +4,7 @@ import { at, batch, late, match } from "../builders.ts"
 import { everything, all, started, rollBack, type Test } from "./steps.ts"
 
 /** The part of the contract about committing. */
-export const minting = (test: Test): void => {
+export const committing = (test: Test): void => {
   test("the payloads of a range are those of its matches that were not retracted", () =>
     Effect.gen(function* () {
       const { storage, owner } = yield* started()
@@ -20,10 +20,10 @@ export const minting = (test: Test): void => {
     Effect.gen(function* () {
       const { storage, owner } = yield* started()
       const matches = [1, 2, 3].map((n) => match(at(1, n), { sinks: ["log", "alerts"] }))
-      const minted = yield* storage.mint(owner, batch(matches, { offer: new Map([["log", 2]]) }))
-      assert.deepInclude(minted, { shown: 3, feedPosition: 3 })
+      const committed = yield* storage.mint(owner, batch(matches, { offer: new Map([["log", 2]]) }))
+      assert.deepInclude(committed, { published: 3, feedPosition: 3 })
       assert.deepStrictEqual(
-        minted.rows.map(({ sink, state, cursor }) => [sink, state, cursor.secondary]),
+        committed.rows.map(({ sink, state, cursor }) => [sink, state, cursor.secondary]),
         [
           ["log", "offered", 1],
           ["alerts", "pending", 1],
@@ -33,16 +33,16 @@ export const minting = (test: Test): void => {
           ["alerts", "pending", 3],
         ],
       )
-      const seqs = minted.rows.map(({ seq }) => seq)
+      const seqs = committed.rows.map(({ seq }) => seq)
       assert.deepStrictEqual(
         seqs,
         seqs.toSorted((a, b) => a - b),
       )
       assert.deepStrictEqual(
         yield* storage.owed("net", "log", all),
-        minted.rows.filter((row) => row.sink === "log"),
+        committed.rows.filter((row) => row.sink === "log"),
       )
-      assert.deepInclude(minted.rows[0], {
+      assert.deepInclude(committed.rows[0], {
         network: "net",
         monitor: "transfers",
         matchId: "m-1-1",
@@ -54,7 +54,7 @@ export const minting = (test: Test): void => {
       })
     }))
 
-  test("an event whose match stands is neither written nor shown again", () =>
+  test("an event whose match stands is neither written nor published again", () =>
     Effect.gen(function* () {
       const { storage, owner } = yield* started()
       yield* storage.mint(owner, batch([match(at(1)), match(at(2))]))
@@ -63,15 +63,15 @@ export const minting = (test: Test): void => {
         again.rows.map(({ matchId }) => matchId),
         ["m-3-0"],
       )
-      assert.deepInclude(again, { shown: 1, feedPosition: 3 })
+      assert.deepInclude(again, { published: 1, feedPosition: 3 })
       assert.lengthOf(yield* storage.owed("net", "log", all), 3)
     }))
 
-  test("a match without sinks is shown and owed to no one", () =>
+  test("a match without sinks is published and owed to no one", () =>
     Effect.gen(function* () {
       const { storage, owner } = yield* started()
-      const minted = yield* storage.mint(owner, batch([match(at(1), { sinks: [] })]))
-      assert.deepStrictEqual(minted, { rows: [], silenced: [], shown: 1, feedPosition: 1 })
+      const committed = yield* storage.mint(owner, batch([match(at(1), { sinks: [] })]))
+      assert.deepStrictEqual(committed, { rows: [], silenced: [], published: 1, feedPosition: 1 })
       assert.deepStrictEqual(yield* storage.owedSinks("net"), [])
       assert.lengthOf(yield* storage.feedPage({ network: "net", ...everything }), 1)
     }))
@@ -80,12 +80,12 @@ export const minting = (test: Test): void => {
     Effect.gen(function* () {
       const { storage, owner } = yield* started()
       const failure = "permanent: predicate: no such field"
-      const minted = yield* storage.mint(
+      const committed = yield* storage.mint(
         owner,
         batch([match(at(1), { failure }), match(at(2), { failure, sinks: [] }), match(at(3))]),
       )
       assert.deepStrictEqual(
-        minted.rows.map(({ matchId }) => matchId),
+        committed.rows.map(({ matchId }) => matchId),
         ["m-3-0"],
       )
       const letters = yield* storage.deadLetters({ network: "net" }, { after: 0, limit: 10 })
@@ -103,7 +103,7 @@ export const minting = (test: Test): void => {
     Effect.gen(function* () {
       const { storage, owner } = yield* started()
       yield* storage.mint(owner, batch([], { upTo: at(9), anchors: [{ primary: 5, hash: "five" }] }))
-      const minted = yield* storage.mintLate(
+      const committed = yield* storage.mintLate(
         owner,
         late(
           [
@@ -121,13 +121,13 @@ export const minting = (test: Test): void => {
         ),
       )
       assert.deepStrictEqual(
-        minted.rows.map(({ matchId, slot, state }) => [matchId, slot, state]),
+        committed.rows.map(({ matchId, slot, state }) => [matchId, slot, state]),
         [
           ["m-4-0", false, "pending"],
           ["m-5-0", false, "pending"],
         ],
       )
-      assert.deepInclude(yield* storage.pipeline("net"), { minted: at(9), checkpoint: at(0), feedPosition: 2 })
+      assert.deepInclude(yield* storage.pipeline("net"), { committed: at(9), checkpoint: at(0), feedPosition: 2 })
       assert.deepStrictEqual(yield* storage.openSlots("net"), [])
       assert.deepStrictEqual(yield* storage.anchors("net", 5, 1), [{ primary: 5, hash: "five" }])
       const items = yield* storage.feedPage({ network: "net", ...everything })
@@ -136,6 +136,6 @@ export const minting = (test: Test): void => {
         [true, true],
       )
       const again = yield* storage.mintLate(owner, late([{ ...match(at(5)), hash: "five" }]))
-      assert.deepInclude(again, { rows: [], silenced: [], shown: 0 })
+      assert.deepInclude(again, { rows: [], silenced: [], published: 0 })
     }))
 }

@@ -9,14 +9,14 @@ export const deadRetractions = (test: Test): void => {
   test("a dead retraction tells whether its receiver may have a later life of the match", () =>
     Effect.gen(function* () {
       const { storage, owner } = yield* started()
-      const mint = (...primaries: Array<number>) =>
+      const commit = (...primaries: Array<number>) =>
         storage.mint(owner, batch(primaries.map((primary) => match(at(primary)))))
       const read = (after = 0, limit = 10) => storage.deadRetractions("net", "log", { after, limit })
       const laterLives = Effect.map(read(), (found) => found.map(({ laterLife }) => laterLife))
-      yield* settleAll(owner, (yield* mint(2, 3, 4, 5, 6)).rows)
+      yield* settleAll(owner, (yield* commit(2, 3, 4, 5, 6)).rows)
       yield* rollBack(owner, at(1, 9))
       yield* settleAll(owner, yield* storage.owed("net", "log", all), "transient: sink down")
-      const [delivered, failed, heldBack] = (yield* mint(2, 3, 4, 5)).rows
+      const [delivered, failed, heldBack] = (yield* commit(2, 3, 4, 5)).rows
       const outcomes = [
         { seq: delivered!.seq, state: "delivered", attempts: 1, reason: null },
         { seq: failed!.seq, state: "dead", attempts: 1, reason: "transient: down" },
@@ -29,7 +29,7 @@ export const deadRetractions = (test: Test): void => {
       assert.deepStrictEqual(yield* read(first!.died, 1), [second!])
 
       // Pruning removes the later life that was delivered.
-      yield* mint(100)
+      yield* commit(100)
       yield* storage.checkpoint(owner, at(100))
       const prune = storage.prune(owner, { journalDepth: 1, actionRetention: 0, feedRetention: 1, limit: 100 })
       yield* Effect.repeat(prune, { while: (hasMore) => hasMore })

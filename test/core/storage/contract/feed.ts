@@ -5,7 +5,7 @@ import { started, type Test } from "./steps.ts"
 
 /** The part of the contract about feed. */
 export const feed = (test: Test): void => {
-  test("pages hold what was shown behind a position, up to a bound, for one monitor or all", () =>
+  test("pages hold what was published behind a position, up to a bound, for one monitor or all", () =>
     Effect.gen(function* () {
       const { storage, owner } = yield* started()
       yield* storage.mint(

@@ -30,7 +30,7 @@ const digests = (rows: ReadonlyArray<DeliveryRow>) =>
 /** The part of the contract about gates. */
 export const gates = (test: Test): void => {
   const standing = { network: "net", ...everything }
-  const mintEach = Effect.fnUntraced(function* (
+  const commitEach = Effect.fnUntraced(function* (
     { storage, owner }: Effect.Success<ReturnType<typeof watched>>,
     matches: ReadonlyArray<NewMatch>,
   ) {
@@ -47,7 +47,7 @@ export const gates = (test: Test): void => {
       Effect.gen(function* () {
         const run = yield* watched()
         const hits = [1, 2, 3, 4, 5, 6, 7].map((n) => hitAt(threshold(3), n))
-        const rows = each ? yield* mintEach(run, hits) : (yield* run.storage.mint(run.owner, batch(hits))).rows
+        const rows = each ? yield* commitEach(run, hits) : (yield* run.storage.mint(run.owner, batch(hits))).rows
         assert.deepStrictEqual(digests(rows), [
           ["m-1-0", "m-2-0", "m-3-0"],
           ["m-4-0", "m-5-0", "m-6-0"],
@@ -82,7 +82,7 @@ export const gates = (test: Test): void => {
   test("threshold: times may span the window, and no more", () =>
     Effect.gen(function* () {
       const run = yield* watched()
-      const rows = yield* mintEach(run, [
+      const rows = yield* commitEach(run, [
         hitAt(threshold(2), 1, { time: 100 }),
         hitAt(threshold(2), 2, { time: 111 }),
         hitAt(threshold(2), 3, { time: 121 }),
@@ -93,7 +93,7 @@ export const gates = (test: Test): void => {
   test("keys and monitors count apart", () =>
     Effect.gen(function* () {
       const run = yield* watched()
-      const rows = yield* mintEach(run, [
+      const rows = yield* commitEach(run, [
         hitAt(threshold(2), 1, { key: "a" }),
         hitAt(threshold(2), 2, { key: "b" }),
         hitAt(threshold(2), 3, { key: "a", monitor: "other" }),
@@ -140,7 +140,7 @@ export const gates = (test: Test): void => {
   test("max_once: the first hit of a window is emitted, the others are not, and the next opens another", () =>
     Effect.gen(function* () {
       const run = yield* watched()
-      const rows = yield* mintEach(
+      const rows = yield* commitEach(
         run,
         [1, 5, 10, 11, 12, 20, 21].map((n) => hitAt(once(), n)),
       )

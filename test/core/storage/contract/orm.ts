@@ -42,7 +42,7 @@ export const orm = (test: Test): void => {
         // What failed is rolled back and lets go of its connection.
         assert.strictEqual((await mikro.em.fork().findOneOrFail(Account, "a")).balance, "1")
       })
-      assert.deepInclude(yield* storage.pipeline("net"), { network: "net", minted: at(0) })
+      assert.deepInclude(yield* storage.pipeline("net"), { network: "net", committed: at(0) })
     }).pipe(Effect.scoped))
 
   test("neither a program's statements nor those of the runtime run inside the other's transaction", () =>
@@ -61,7 +61,7 @@ export const orm = (test: Test): void => {
         ).pipe(Effect.exit),
       )
       yield* Deferred.await(inside)
-      const mint = yield* Effect.forkChild(storage.mint(owner, batch([match(at(1))])))
+      const commit = yield* Effect.forkChild(storage.mint(owner, batch([match(at(1))])))
       const other = yield* Effect.forkChild(
         Effect.promise(async () => {
           const em = mikro.em.fork()
@@ -72,7 +72,7 @@ export const orm = (test: Test): void => {
       yield* Effect.yieldNow
       yield* Deferred.succeed(goOn, undefined)
       yield* Fiber.join(transaction)
-      yield* Fiber.join(mint)
+      yield* Fiber.join(commit)
       yield* Fiber.join(other)
       const accounts = yield* Effect.promise(() => mikro.em.fork().find(Account, {}))
       assert.deepStrictEqual(

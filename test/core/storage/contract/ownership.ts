@@ -33,7 +33,7 @@ export const ownership = (test: Test): void => {
         refused.map(() => true),
       )
       assert.deepStrictEqual(yield* storage.owed("net", "log", all), [])
-      assert.deepInclude(yield* storage.pipeline("net"), { minted: at(0), paused: false })
+      assert.deepInclude(yield* storage.pipeline("net"), { committed: at(0), paused: false })
       assert.isNull(yield* storage.invalidation("net"))
     }))
 

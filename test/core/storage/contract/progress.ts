@@ -11,13 +11,13 @@ export const progress = (test: Test): void => {
     Effect.gen(function* () {
       const storage = yield* Storage
       const owner = yield* claim(storage)
-      assert.deepInclude(yield* storage.pipeline("net"), { minted: null, checkpoint: null, start: null })
+      assert.deepInclude(yield* storage.pipeline("net"), { committed: null, checkpoint: null, start: null })
       yield* TestClock.setTime(5000)
       yield* storage.begin(owner, at(7, 3))
       yield* storage.begin(owner, at(9))
       assert.deepStrictEqual(yield* storage.pipeline("net"), {
         network: "net",
-        minted: at(7, 3),
+        committed: at(7, 3),
         checkpoint: at(7, 3),
         checkpointAt: 5000,
         feedPosition: 0,
@@ -37,11 +37,11 @@ export const progress = (test: Test): void => {
       yield* storage.begin(owner, at(500))
       yield* storage.changeStart(owner, { moveTo: null, records: [a], forget: [] })
       yield* storage.changeStart(owner, { moveTo: at(7), records: [b], forget: [a] })
-      assert.deepInclude(yield* storage.pipeline("net"), { start: at(7), minted: at(7), checkpoint: at(7) })
+      assert.deepInclude(yield* storage.pipeline("net"), { start: at(7), committed: at(7), checkpoint: at(7) })
       assert.isTrue((yield* storage.history(owner, 10)).isUnread)
       yield* storage.mint(owner, batch([], { upTo: at(30), checkpoint: at(30) }))
       yield* storage.changeStart(owner, { moveTo: at(2), records: [a], forget: [b] })
-      assert.deepInclude(yield* storage.pipeline("net"), { start: at(7), minted: at(30) })
+      assert.deepInclude(yield* storage.pipeline("net"), { start: at(7), committed: at(30) })
       assert.deepStrictEqual(yield* storage.records("net", { after: null, limit: 9 }), [b])
       assert.deepStrictEqual(yield* storage.history(owner, 10), { isUnread: false, journalFrom: 20 })
     }))
@@ -54,7 +54,7 @@ export const progress = (test: Test): void => {
       yield* storage.invalidate(owner, { from: at(0), cause: "a new chain", moveStart: true })
       yield* storage.retract(owner, 100)
       yield* storage.rewind(owner, 100)
-      assert.deepInclude(yield* storage.pipeline("net"), { start: at(0), minted: at(0), checkpoint: at(0) })
+      assert.deepInclude(yield* storage.pipeline("net"), { start: at(0), committed: at(0), checkpoint: at(0) })
       assert.isFalse((yield* storage.history(owner, 100)).isUnread)
     }))
 
@@ -83,7 +83,7 @@ export const progress = (test: Test): void => {
       yield* storage.checkpoint(owner, at(11))
       assert.deepStrictEqual(yield* checkpoint, at(10))
       yield* storage.mint(owner, batch([], { upTo: at(5), checkpoint: at(5) }))
-      assert.deepInclude(yield* storage.pipeline("net"), { minted: at(10), checkpoint: at(10) })
+      assert.deepInclude(yield* storage.pipeline("net"), { committed: at(10), checkpoint: at(10) })
     }))
 
   test("anchors are replaced by a commit and read newest first", () =>

@@ -203,15 +203,15 @@ export const resources = (test: Test): void => {
       yield* storage.change({ putNetworks: [network("net")] })
       const next = yield* storage.claim("net", lease("another"))
       assert.deepInclude(yield* storage.pipeline("net"), {
-        minted: null,
+        committed: null,
         checkpoint: null,
         feedPosition: 2,
         start: null,
         paused: false,
       })
       yield* storage.begin(next, at(0))
-      const minted = yield* storage.mint(next, batch([match(at(1))]))
-      assert.deepInclude(minted, { shown: 1, feedPosition: 3 })
+      const committed = yield* storage.mint(next, batch([match(at(1))]))
+      assert.deepInclude(committed, { published: 1, feedPosition: 3 })
       assert.lengthOf(yield* storage.owed("other", "log", all), 0)
     }))
 

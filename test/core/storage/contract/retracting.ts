@@ -38,7 +38,7 @@ export const retracting = (test: Test): void => {
       yield* retractAll(owner)
       yield* storage.invalidate(owner, { from: at(3, 9), cause: "deepest" })
       const [step] = yield* retractAll(owner)
-      assert.deepInclude(step, { matches: 2, shown: 2 })
+      assert.deepInclude(step, { matches: 2, published: 2 })
       assert.deepStrictEqual(
         ids(yield* storage.owed("net", "log", all)),
         [6, 7, 8, 9, 4, 5].map((n) => `m-${n}-0`),
@@ -49,10 +49,10 @@ export const retracting = (test: Test): void => {
     Effect.gen(function* () {
       const { storage, owner } = yield* started()
       yield* deliveredRange(owner, 1, 3)
-      assert.deepInclude(yield* storage.retract(owner, 10), { matches: 0, done: true, shown: 0 })
+      assert.deepInclude(yield* storage.retract(owner, 10), { matches: 0, done: true, published: 0 })
       yield* storage.invalidate(owner, reorg(1))
       yield* retractAll(owner)
-      assert.deepInclude(yield* storage.retract(owner, 10), { matches: 0, done: true, shown: 0 })
+      assert.deepInclude(yield* storage.retract(owner, 10), { matches: 0, done: true, published: 0 })
       assert.lengthOf(yield* storage.owed("net", "log", all), 2)
     }))
 
@@ -180,7 +180,7 @@ export const retracting = (test: Test): void => {
       yield* storage.mint(owner, batch([match(at(1)), match(at(2), { failure }), match(at(3), { sinks: [] })]))
       yield* storage.invalidate(owner, reorg(0))
       const [step] = yield* retractAll(owner)
-      assert.deepStrictEqual(step, { matches: 3, done: true, feedPosition: 4, shown: 2 })
+      assert.deepStrictEqual(step, { matches: 3, done: true, feedPosition: 4, published: 2 })
       const items = yield* storage.feedPage({ network: "net", ...everything, after: 2 })
       assert.deepStrictEqual(
         items.map(({ kind, position, matchId }) => [kind, position, matchId]),
@@ -197,7 +197,7 @@ export const retracting = (test: Test): void => {
     Effect.gen(function* () {
       const { storage, owner } = yield* started()
       const sinks = ["log", "alerts"]
-      const minted = [
+      const committed = [
         yield* storage.mint(owner, batch([4, 6].map((n) => match(at(n), { sinks })))),
         yield* storage.mint(owner, batch([match(at(5), { id: "z", sinks }), match(at(5), { id: "a", sinks })])),
         yield* storage.mintLate(
@@ -205,7 +205,7 @@ export const retracting = (test: Test): void => {
           late([{ ...match(at(2), { sinks }), hash: "two" }], { anchors: [{ primary: 2, hash: "two" }] }),
         ),
       ]
-      for (const { rows } of minted) yield* settleAll(owner, rows)
+      for (const { rows } of committed) yield* settleAll(owner, rows)
       yield* storage.invalidate(owner, reorg(1))
       const steps = yield* retractAll(owner, 2)
       assert.deepStrictEqual(
@@ -213,7 +213,7 @@ export const retracting = (test: Test): void => {
         [2, 2, 1],
       )
       assert.deepStrictEqual(
-        steps.map(({ feedPosition, shown }) => [feedPosition, shown]),
+        steps.map(({ feedPosition, published }) => [feedPosition, published]),
         [
           [7, 2],
           [9, 2],
@@ -305,7 +305,7 @@ export const retracting = (test: Test): void => {
       yield* storage.invalidate(owner, reorg(5))
       const steps = yield* retractAll(owner, 2)
       assert.deepStrictEqual(
-        steps.map(({ matches, shown, done }) => [matches, shown, done]),
+        steps.map(({ matches, published, done }) => [matches, published, done]),
         [
           [2, 2, false],
           [2, 2, false],

@@ -19,14 +19,14 @@ export const rewinding = (test: Test): void => {
       yield* TestClock.setTime(9000)
       assert.deepStrictEqual(yield* rollBack(owner, at(5, 7)), { to: at(5, 7), moved: true, gap: null })
       assert.deepInclude(yield* storage.pipeline("net"), {
-        minted: at(5, 7),
+        committed: at(5, 7),
         checkpoint: at(5, 7),
         checkpointAt: 9000,
         start: at(0),
       })
       assert.isNull(yield* storage.invalidation("net"))
       yield* storage.mint(owner, batch([], { upTo: at(7), checkpoint: at(6) }))
-      assert.deepInclude(yield* storage.pipeline("net"), { minted: at(7), checkpoint: at(6) })
+      assert.deepInclude(yield* storage.pipeline("net"), { committed: at(7), checkpoint: at(6) })
     }))
 
   test("a checkpoint that is not behind the point stays, and committed goes back to it all the same", () =>
@@ -37,10 +37,10 @@ export const rewinding = (test: Test): void => {
       yield* storage.mint(owner, batch([], { upTo: at(20), anchors: [{ primary: 20, hash: "twenty" }] }))
       yield* TestClock.setTime(9000)
       assert.deepStrictEqual(yield* rollBack(owner, at(12)), { to: at(12), moved: false, gap: null })
-      assert.deepStrictEqual(yield* storage.pipeline("net"), { ...before!, minted: at(12) })
+      assert.deepStrictEqual(yield* storage.pipeline("net"), { ...before!, committed: at(12) })
       assert.deepStrictEqual(yield* storage.anchors("net", 99, 99), [])
       assert.deepStrictEqual(yield* rollBack(owner, at(30)), { to: at(12), moved: false, gap: null })
-      assert.deepStrictEqual(yield* storage.pipeline("net"), { ...before!, minted: at(12) })
+      assert.deepStrictEqual(yield* storage.pipeline("net"), { ...before!, committed: at(12) })
       assert.isNull(yield* storage.invalidation("net"))
     }))
 
@@ -100,7 +100,7 @@ export const rewinding = (test: Test): void => {
       const storage = yield* Storage
       const owner = yield* claim(storage)
       assert.deepStrictEqual(yield* rollBack(owner, at(5)), { to: null, moved: false, gap: null })
-      assert.deepInclude(yield* storage.pipeline("net"), { minted: null, checkpoint: null })
+      assert.deepInclude(yield* storage.pipeline("net"), { committed: null, checkpoint: null })
       assert.isNull(yield* storage.invalidation("net"))
     }))
 
@@ -128,7 +128,11 @@ export const rewinding = (test: Test): void => {
       yield* storage.begin(owner, at(50, 2))
       yield* storage.mint(owner, batch([match(at(60))], { checkpoint: at(55), anchors: [{ primary: 49, hash: "a" }] }))
       assert.deepStrictEqual(yield* rollBack(owner, at(40)), { to: at(50, 2), moved: true, gap: null })
-      assert.deepInclude(yield* storage.pipeline("net"), { minted: at(50, 2), checkpoint: at(50, 2), start: at(50, 2) })
+      assert.deepInclude(yield* storage.pipeline("net"), {
+        committed: at(50, 2),
+        checkpoint: at(50, 2),
+        start: at(50, 2),
+      })
       assert.deepStrictEqual(yield* storage.anchors("net", 99, 99), [])
       assert.deepStrictEqual(yield* rollBack(owner, at(40)), { to: at(50, 2), moved: false, gap: null })
     }))

@@ -174,13 +174,13 @@ export const searches = (test: Test): void => {
   test("a match whose later life may be pruned is not reported as retracted", () =>
     Effect.gen(function* () {
       const { storage, owner } = yield* started()
-      const mint = Effect.map(storage.mint(owner, batch([match(at(1))])), ({ rows }) => rows)
+      const commit = Effect.map(storage.mint(owner, batch([match(at(1))])), ({ rows }) => rows)
       // The dead letter keeps the row of the first life.
-      yield* settleAll(owner, yield* mint, "permanent: no")
+      yield* settleAll(owner, yield* commit, "permanent: no")
       yield* rollBack(owner, at(0))
       const retracted = Effect.map(findMatch("m-1-0"), (found) => found?.retracted)
       assert.isTrue(yield* retracted)
-      yield* settleAll(owner, yield* mint)
+      yield* settleAll(owner, yield* commit)
       assert.isFalse(yield* retracted)
       yield* deliveredRange(owner, 2, 5)
       while (yield* storage.prune(owner, { journalDepth: 0, feedRetention: 1, actionRetention: 0, limit: 100 }));

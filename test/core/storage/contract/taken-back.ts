@@ -61,8 +61,8 @@ export const takenBack = (test: Test): void => {
         again.rows.map(({ matchId, life }) => [matchId, life]),
         [["m-3-0", 2]],
       )
-      assert.deepInclude(again, { shown: 1, feedPosition: 5 })
-      assert.deepInclude(yield* storage.mint(owner, batch([match(at(3))])), { rows: [], shown: 0 })
+      assert.deepInclude(again, { published: 1, feedPosition: 5 })
+      assert.deepInclude(yield* storage.mint(owner, batch([match(at(3))])), { rows: [], published: 0 })
       yield* settleAll(owner, again.rows)
       yield* rollBack(owner, at(2))
       const owed = yield* storage.owed("net", "log", all)
@@ -109,8 +109,8 @@ export const takenBack = (test: Test): void => {
   test("a delivered retraction is pruned like any row, one that is owed or dead is kept with its match", () =>
     Effect.gen(function* () {
       const { storage, owner } = yield* started()
-      const minted = yield* storage.mint(owner, batch([1, 2, 3].map((n) => match(at(n)))))
-      yield* settleAll(owner, minted.rows)
+      const committed = yield* storage.mint(owner, batch([1, 2, 3].map((n) => match(at(n)))))
+      yield* settleAll(owner, committed.rows)
       yield* rollBack(owner, at(0))
       const owed = yield* storage.owed("net", "log", all)
       yield* settleAll(owner, owed.slice(0, 1))

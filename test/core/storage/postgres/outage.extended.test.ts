@@ -40,13 +40,13 @@ describe("a database that goes away", () => {
           const acknowledged: Array<string> = []
           const failed: Array<StorageError> = []
           let n = 0
-          const mint = Effect.suspend(() => storage.mint(owner, batch([match(at(++n))]))).pipe(
+          const commit = Effect.suspend(() => storage.mint(owner, batch([match(at(++n))]))).pipe(
             Effect.map(({ rows }) => void acknowledged.push(...rows.map(({ matchId }) => matchId))),
             Effect.catchTag("StorageError", (error) => Effect.as(Effect.sleep("20 millis"), void failed.push(error))),
           )
-          const writing = yield* Effect.all(Array.from({ length: 4 }, () => Effect.forkChild(Effect.forever(mint))))
+          const writing = yield* Effect.all(Array.from({ length: 4 }, () => Effect.forkChild(Effect.forever(commit))))
           yield* waitFor(
-            "some are minted",
+            "some are committed",
             Effect.sync(() => acknowledged.length),
             (count) => count > 20,
           )
@@ -93,8 +93,8 @@ describe("a database that goes away", () => {
             startImmediately: true,
           })
           let n = 0
-          const mint = Effect.suspend(() => persist(storage.mint(owner, batch([match(at(++n))]))))
-          yield* waitFor("it is told", Effect.andThen(mint, Deferred.isDone(told)), (done) => done)
+          const commit = Effect.suspend(() => persist(storage.mint(owner, batch([match(at(++n))]))))
+          yield* waitFor("it is told", Effect.andThen(commit, Deferred.isDone(told)), (done) => done)
         }),
       )
     }),
@@ -145,7 +145,7 @@ describe("a server that falls silent", () => {
 
 describe("a connection that is lost during a commit", () => {
   for (const cut of ["before", "after"] as const) {
-    it.live(`${cut} the server had it: a mint is not to be repeated, for its rows may stand`, () =>
+    it.live(`${cut} the server had it: a commit is not to be repeated, for its rows may stand`, () =>
       Effect.gen(function* () {
         const through = yield* proxy(yield* postgres.database)
         yield* use(through.url, (storage) =>

@@ -48,11 +48,11 @@ describe("writing", () => {
           const transactions = Effect.map(execute(url, "select count(distinct xmin::text) n from matches"), ([row]) =>
             Number(row!["n"]),
           )
-          const mint = (n: number) => storage.mint(owner, batch([match(at(n))]))
-          for (let n = 1; n <= 5; n++) yield* mint(n)
+          const commit = (n: number) => storage.mint(owner, batch([match(at(n))]))
+          for (let n = 1; n <= 5; n++) yield* commit(n)
           assert.strictEqual(yield* transactions, 5)
           const rest = Array.from({ length: 100 }, (_, i) => 6 + i)
-          yield* Effect.forEach(rest, mint, { concurrency: "unbounded" })
+          yield* Effect.forEach(rest, commit, { concurrency: "unbounded" })
           // How many fit in a transaction is a matter of time.
           assert.isBelow(yield* transactions, 100)
           assert.lengthOf(yield* owed(storage), 105)
@@ -68,15 +68,15 @@ describe("writing", () => {
           const owner = yield* started(storage)
           // Each round the interruption comes a little later, so that it meets every step of the write.
           for (let round = 1; round <= 60; round++) {
-            const mint = yield* Effect.forkChild(storage.mint(owner, batch([match(at(round))])), {
+            const commit = yield* Effect.forkChild(storage.mint(owner, batch([match(at(round))])), {
               startImmediately: true,
             })
             yield* Effect.sleep(`${round * 50} micros`)
-            yield* Fiber.interrupt(mint)
-            const { minted } = (yield* storage.pipeline("net"))!
+            yield* Fiber.interrupt(commit)
+            const { committed } = (yield* storage.pipeline("net"))!
             const seen = (yield* owed(storage)).length
             yield* storage.checkpoint(owner, at(0))
-            assert.deepStrictEqual((yield* storage.pipeline("net"))!.minted, minted)
+            assert.deepStrictEqual((yield* storage.pipeline("net"))!.committed, committed)
             assert.strictEqual((yield* owed(storage)).length, seen)
           }
         }),
@@ -88,10 +88,10 @@ describe("writing", () => {
     useTwo((one, two) =>
       Effect.gen(function* () {
         const first = yield* started(one)
-        const minted: Array<string> = []
+        const committed: Array<string> = []
         const write = (n: number) =>
           Effect.map(one.mint(first, batch([match(at(n))])), ({ rows }) =>
-            minted.push(...rows.map(({ matchId }) => matchId)),
+            committed.push(...rows.map(({ matchId }) => matchId)),
           )
         const writing = yield* Effect.forkChild(
           Effect.flip(
@@ -103,8 +103,8 @@ describe("writing", () => {
           ),
         )
         yield* waitFor(
-          "some are minted",
-          Effect.sync(() => minted.length),
+          "some are committed",
+          Effect.sync(() => committed.length),
           (count) => count > 20,
         )
         const second = yield* two.claim("net", lease("other", { isGone: () => true }))
@@ -116,7 +116,7 @@ describe("writing", () => {
         assert.strictEqual(after.at(-1)!.matchId, "m-2000-0")
         assert.includeMembers(
           after.map(({ matchId }) => matchId),
-          minted,
+          committed,
         )
       }),
     ),
@@ -285,7 +285,7 @@ describe("writing", () => {
         Effect.gen(function* () {
           const gate = { type: "threshold", count: 3, windowMs: 1_000_000, by: null } as const
           const changed = yield* Deferred.make<void>()
-          const minting = yield* Effect.forkChild(
+          const committing = yield* Effect.forkChild(
             Effect.forEach(
               new Set([networkOf(0), networkOf(1)]),
               Effect.fnUntraced(function* (network) {
@@ -306,7 +306,7 @@ describe("writing", () => {
             yield* two.change({ deleteMonitors: ["m0"] })
           }
           yield* Deferred.succeed(changed, undefined)
-          yield* Fiber.join(minting)
+          yield* Fiber.join(committing)
           const emissions = yield* execute(url, "select count(*)::integer n from matches group by network, emission")
           for (const { n } of emissions) assert.strictEqual(n, 3)
           yield* two.change({ deleteMonitors: ["m0"] })
@@ -343,9 +343,9 @@ describe("writing", () => {
         yield* use(url, (storage) =>
           Effect.gen(function* () {
             const owner = yield* started(storage)
-            const mint = (n: number) => storage.mint(owner, batch([match(at(n))]))
-            yield* Fiber.interrupt(yield* Effect.forkChild(mint(1), { startImmediately: true }))
-            for (let n = 2; n <= 20; n++) yield* Effect.forkDetach(mint(n), { startImmediately: true })
+            const commit = (n: number) => storage.mint(owner, batch([match(at(n))]))
+            yield* Fiber.interrupt(yield* Effect.forkChild(commit(1), { startImmediately: true }))
+            for (let n = 2; n <= 20; n++) yield* Effect.forkDetach(commit(n), { startImmediately: true })
           }),
         )
         assert.lengthOf(yield* use(url, owed), 19)
@@ -361,8 +361,8 @@ describe("writing", () => {
           startImmediately: true,
         })
         let n = 0
-        const mint = Effect.suspend(() => one.mint(owner, batch([match(at(++n))])))
-        yield* waitFor("it is told", Effect.andThen(mint, Deferred.isDone(told)), (done) => done)
+        const commit = Effect.suspend(() => one.mint(owner, batch([match(at(++n))])))
+        yield* waitFor("it is told", Effect.andThen(commit, Deferred.isDone(told)), (done) => done)
         const { network, position } = yield* Deferred.await(told)
         assert.strictEqual(network, "net")
         assert.isAtMost(position, n)

@@ -37,14 +37,14 @@ describe("the group writer", () => {
       Effect.gen(function* () {
         const path = file("groups.db")
         const owner = yield* started(storage)
-        const mint = (n: number) => storage.mint(owner, batch([match(at(n))]))
+        const commit = (n: number) => storage.mint(owner, batch([match(at(n))]))
         const before = commitsInLog(path)
-        for (let n = 1; n <= 5; n++) yield* mint(n)
+        for (let n = 1; n <= 5; n++) yield* commit(n)
         const alone = commitsInLog(path)
         assert.strictEqual(alone - before, 5)
         yield* Effect.forEach(
           Array.from({ length: 100 }, (_, i) => 6 + i),
-          mint,
+          commit,
           { concurrency: "unbounded" },
         )
         assert.isBelow(commitsInLog(path) - alone, 50)
@@ -248,7 +248,7 @@ describe("the group writer", () => {
           )
           const pipeline = yield* storage.pipeline("net")
           assert.strictEqual(pipeline!.feedPosition, rows.length)
-          assert.strictEqual(pipeline!.minted!.primary, Math.max(...sizes.keys()))
+          assert.strictEqual(pipeline!.committed!.primary, Math.max(...sizes.keys()))
         }),
       )
     }),

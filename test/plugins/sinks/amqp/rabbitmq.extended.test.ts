@@ -316,9 +316,9 @@ describe("the amqp sink", () => {
           sink: { module: "amqp", config: queue.config },
           kill: rabbit.kill,
           start: rabbit.start,
-          fill: Effect.fnUntraced(function* (room) {
+          fill: Effect.fnUntraced(function* (capacity) {
             const { messageCount } = yield* rabbit.ask((channel) => channel.checkQueue(queue.name))
-            yield* rabbit.limitQueue(queue.name, messageCount + (room ?? 1_000_000))
+            yield* rabbit.limitQueue(queue.name, messageCount + (capacity ?? 1_000_000))
           }),
           consume: Effect.map(queue.take, (messages) => {
             taken.push(...messages)

@@ -96,7 +96,7 @@ export class ReceiptAudit {
   readonly #deferrals: Deferrals
   readonly #queue = new AuditQueue()
   readonly #arrived = Latch.makeUnsafe(false)
-  readonly #room = Latch.makeUnsafe(true)
+  readonly #hasCapacity = Latch.makeUnsafe(true)
   /** Newly found children of factories, with the hashes of their blocks, until they are emitted. */
   #made: ReadonlyArray<{ readonly record: SourceRecord; readonly anchor: Anchor }> = []
   /** The blocks that were given up since the last batch. */
@@ -153,9 +153,9 @@ export class ReceiptAudit {
     return this.#error
   }
 
-  /** Completes when the queue has room, or at once if the audit is failing. */
-  get room(): Effect.Effect<void> {
-    return this.#room.await
+  /** Completes when the queue has capacity, or at once if the audit is failing. */
+  get untilCapacity(): Effect.Effect<void> {
+    return this.#hasCapacity.await
   }
 
   /** Tells the audit which block is the head of the chain. */
@@ -172,7 +172,7 @@ export class ReceiptAudit {
     this.#arrived.openUnsafe()
     if (!this.#queue.isFull) return Effect.void
     if (this.#failures === 0) {
-      this.#room.closeUnsafe()
+      this.#hasCapacity.closeUnsafe()
       return Effect.void
     }
     const skip = (due: DueBlocks) => this.#skip(due, due.piece.routing ?? read.routing, "the audit lags too far")
@@ -202,10 +202,10 @@ export class ReceiptAudit {
         this.#failures = 0
         this.#queue.advance(due)
         this.#unstored += due.to - due.from + 1
-        if (!this.#queue.isFull) this.#room.openUnsafe()
+        if (!this.#queue.isFull) this.#hasCapacity.openUnsafe()
         continue
       }
-      this.#room.openUnsafe()
+      this.#hasCapacity.openUnsafe()
       const { failure } = result
       this.#failures++
       if (this.#withReceipts.length === 0) {

@@ -104,7 +104,7 @@ export class AuditQueue {
     this.#done = 0
   }
 
-  /** Drops the oldest pieces until there is room, and returns their blocks. */
+  /** Drops the oldest pieces until there is capacity, and returns their blocks. */
   dropOldest(): ReadonlyArray<DueBlocks> {
     const dropped: Array<DueBlocks> = []
     while (this.isFull) {

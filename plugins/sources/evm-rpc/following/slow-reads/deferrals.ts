@@ -307,7 +307,7 @@ export class Deferrals {
     )
   }
 
-  /** Starts the deferrals for which there is room. The others of those `added` are read ahead, because nodes drop old state. */
+  /** Starts the deferrals for which there is capacity. The others of those `added` are read ahead, because nodes drop old state. */
   readonly #advance = Effect.fnUntraced(function* (
     this: Deferrals,
     queue: DeferralQueue,
@@ -315,8 +315,8 @@ export class Deferrals {
   ) {
     const { entries, backlog } = queue
     const total = queue.hasPast ? AT_ONCE.withPast : AT_ONCE.network
-    const hasRoom = () => entries.length === 0 || (sizeOf(entries) < AT_ONCE.monitor && this.#started < total)
-    while (backlog.items.length > 0 && hasRoom()) {
+    const hasCapacity = () => entries.length === 0 || (sizeOf(entries) < AT_ONCE.monitor && this.#started < total)
+    while (backlog.items.length > 0 && hasCapacity()) {
       yield* backlog.loadFirst
       const before = queue.last
       const entry = queue.start()

@@ -9,9 +9,9 @@
  * - The address executes no transactions, and held it when it was added. `add` grants this to every address.
  *
  * Other tokens warn, and an empty one of them gives up its place when that is needed. A token that pages stays watched,
- * and never goes back to warning. One that finds no room to page warns until there is some.
+ * and never goes back to warning. One that finds no capacity to page warns until there is some.
  */
-import { MAX_EMPTY, shareRoom } from "../../../../shared/token-room.ts"
+import { MAX_EMPTY, shareCapacity } from "../../../../shared/token-capacity.ts"
 import { idPartOf } from "../../selectors/watched-in.ts"
 import { gainOf, type Movement } from "./history.ts"
 import { advertises, type Candidate, copiesSymbol, dustOf, type Token } from "./tokens.ts"
@@ -21,7 +21,7 @@ export interface Evidence {
   readonly token: Candidate
   /** How an earlier inspection watched it. */
   readonly known: Token | undefined
-  /** The class in which it would have paged, if the last inspection had had room. */
+  /** The class in which it would have paged, if the last inspection had had capacity. */
   readonly claim: Lowered["claim"] | undefined
   /** Whether it is major, is named by a getter, or is in the watch. */
   readonly isVouched: boolean
@@ -46,15 +46,15 @@ export interface Circumstances {
   readonly now: number
 }
 
-/** The most tokens of each class that pages. Those that warn have their own room, so that they displace none of these. */
-export const ROOM = { used: 150, held: 50 }
+/** The most tokens of each class that pages. Those that warn have their own capacity, so that they displace none of these. */
+export const CAPACITY = { used: 150, held: 50 }
 
 export type Held = Token & Pick<Candidate, "balance">
 
-/** A token that would page if there were room, with the class that gives it that right. */
-export type Lowered = Token & { readonly claim: keyof typeof ROOM }
+/** A token that would page if there were capacity, with the class that gives it that right. */
+export type Lowered = Token & { readonly claim: keyof typeof CAPACITY }
 
-type Class = "vouched" | keyof typeof ROOM | "warning" | "forged" | "dust" | "unused"
+type Class = "vouched" | keyof typeof CAPACITY | "warning" | "forged" | "dust" | "unused"
 
 const PAGING: ReadonlySet<Class> = new Set(["vouched", "used", "held"])
 
@@ -96,7 +96,7 @@ const blockBeforeLoss = ({ movements }: Evidence, coveredFrom: number): number |
 
 const isEmpty = (token: Held): boolean => token.balance <= dustOf(token)
 
-/** Sorts tokens into those that are watched and those that are left out. Where room is short, earlier ones are preferred. */
+/** Sorts tokens into those that are watched and those that are left out. Where capacity is short, earlier ones are preferred. */
 export const judgeHoldings = (all: ReadonlyArray<Evidence>, circumstances: Circumstances) => {
   const { head, coveredFrom, isFirst, isWatch, chosen, now } = circumstances
   const models = all.filter((one) => one.isVouched || isUsed(one) || (one.known && !one.known.warnsOnly))
@@ -130,21 +130,24 @@ export const judgeHoldings = (all: ReadonlyArray<Evidence>, circumstances: Circu
   const { vouched = [], used = [], held = [], warning = [], forged = [], dust = [] } = unsettled
   const needsPlace = ({ address }: Token) => !chosen.includes(address.toLowerCase())
   const pagers = kept.filter((token) => !token.warnsOnly && needsPlace(token))
-  const roomToPage = Math.max(0, ROOM.used - pagers.length + Math.min(MAX_EMPTY, pagers.filter(isEmpty).length))
-  const roomForHeld = Math.max(0, ROOM.held - pagers.filter((token) => token.isUnverified && !isEmpty(token)).length)
-  const paging = [...vouched, ...used.slice(0, roomToPage), ...held.slice(0, roomForHeld)]
-  const hasGotRoom = ({ address }: Token) => paging.some(({ token }) => token.address === address)
-  const lowered = [...used.slice(roomToPage), ...held.slice(roomForHeld)]
+  const capacityToPage = Math.max(0, CAPACITY.used - pagers.length + Math.min(MAX_EMPTY, pagers.filter(isEmpty).length))
+  const capacityForHeld = Math.max(
+    0,
+    CAPACITY.held - pagers.filter((token) => token.isUnverified && !isEmpty(token)).length,
+  )
+  const paging = [...vouched, ...used.slice(0, capacityToPage), ...held.slice(0, capacityForHeld)]
+  const hasGotPlace = ({ address }: Token) => paging.some(({ token }) => token.address === address)
+  const lowered = [...used.slice(capacityToPage), ...held.slice(capacityForHeld)]
   const waiting = [...lowered.filter(isNew), ...warning].toSorted(
     (a, b) => Number(isEmpty(a.token)) - Number(isEmpty(b.token)) || Number(isCopy(a)) - Number(isCopy(b)),
   )
   // A token whose address begins and ends like another's keeps its place, or the other would get its monitor's id.
   const byId = Map.groupBy(all, ({ token }) => idPartOf(token.address))
   const warners = kept
-    .filter((token) => token.warnsOnly && needsPlace(token) && !hasGotRoom(token))
+    .filter((token) => token.warnsOnly && needsPlace(token) && !hasGotPlace(token))
     .map((token) => (byId.get(idPartOf(token.address))!.length > 1 ? { ...token, emptyAt: undefined } : token))
   const unplaced = waiting.filter(({ token }) => needsPlace(token))
-  const { admitted, displaced, isFull } = shareRoom(warners, isWatch ? unplaced : [], now)
+  const { admitted, displaced, isFull } = shareCapacity(warners, isWatch ? unplaced : [], now)
   const surplus = unplaced.slice(admitted.length)
   const added = (warnsOnly: boolean) => (one: Judged) => ({
     ...one.token,
@@ -158,7 +161,7 @@ export const judgeHoldings = (all: ReadonlyArray<Evidence>, circumstances: Circu
     watched: [
       ...kept
         .filter((token) => !displaced.includes(token))
-        .map((token) => (hasGotRoom(token) ? { ...token, warnsOnly: false } : token)),
+        .map((token) => (hasGotPlace(token) ? { ...token, warnsOnly: false } : token)),
       ...paging.filter(isNew).map(added(false)),
       ...waiting.filter((one) => !surplus.includes(one)).map(added(true)),
     ],
@@ -169,7 +172,7 @@ export const judgeHoldings = (all: ReadonlyArray<Evidence>, circumstances: Circu
       .map((one): Lowered => ({ ...(one.known ?? one.token), claim: one.class === "used" ? "used" : "held" })),
     forged: tokensOf(forged),
     dust: tokensOf(dust),
-    /** The tokens for which there is no room. */
+    /** The tokens for which there is no capacity. */
     surplus: tokensOf(surplus),
   }
 }

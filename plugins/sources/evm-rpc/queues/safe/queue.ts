@@ -88,13 +88,13 @@ const isDeleted = (call: WaitingCall, looks: ReadonlyArray<Look>): boolean =>
 
 /** Takes each signed proposal, and as many of the unsigned ones as the limits allow beside those that wait already. */
 const admit = (waiting: ReadonlyArray<WaitingCall>, added: ReadonlyArray<WaitingCall>): ReadonlyArray<WaitingCall> => {
-  const room = { calls: MAX_UNSIGNED, digits: MAX_UNSIGNED_DIGITS }
+  const capacity = { calls: MAX_UNSIGNED, digits: MAX_UNSIGNED_DIGITS }
   const fits = ({ pages, calls }: WaitingCall) => {
     if (pages !== "never") return true
     const digits = calls![0]!.input.length
-    if (room.calls === 0 || digits > room.digits) return false
-    room.calls--
-    room.digits -= digits
+    if (capacity.calls === 0 || digits > capacity.digits) return false
+    capacity.calls--
+    capacity.digits -= digits
     return true
   }
   waiting.forEach(fits)

@@ -52,14 +52,14 @@ const sharedGroups = (
   maxReads: number,
 ): ReadonlyArray<ReadonlyArray<StateRequest>> => {
   const groups: Array<Array<StateRequest>> = []
-  let room = 0
+  let digitsLeft = 0
   for (const request of requests) {
-    if (digitsOf(request) > room || groups.at(-1)!.length >= maxReads) {
+    if (digitsOf(request) > digitsLeft || groups.at(-1)!.length >= maxReads) {
       groups.push([])
-      room = MAX_INPUT_DIGITS
+      digitsLeft = MAX_INPUT_DIGITS
     }
     groups.at(-1)!.push(request)
-    room -= digitsOf(request)
+    digitsLeft -= digitsOf(request)
   }
   return groups
 }

@@ -1,6 +1,6 @@
 /*
  * Strangers can make any number of proposals to a governor, so only a few that have not passed are told at a time. The others
- * are followed silently, and are told when they pass or when there is room.
+ * are followed silently, and are told when they pass or when there is capacity.
  */
 import { counted } from "../../../../../core/plugin/index.ts"
 import type { Entry } from "../../queues/listing.ts"
@@ -8,7 +8,7 @@ import type { WaitingCall } from "../../queues/waiting-call.ts"
 
 const MAX_TOLD = 10
 
-/** Returns the proposals of a governor for which there is no room. */
+/** Returns the proposals of a governor for which there is no capacity. */
 export const surplusProposals = (
   calls: ReadonlyArray<WaitingCall>,
   earlier: ReadonlyArray<Entry>,
@@ -23,8 +23,8 @@ export const surplusProposals = (
     if (wasSilent.get(id) === false) return "told"
     return wasSilent.has(id) && ended !== null ? "over" : "untold"
   })
-  const room = Math.max(0, MAX_TOLD - told.filter(({ ended }) => ended === null).length)
-  return [...over, ...untold.slice(room)]
+  const capacity = Math.max(0, MAX_TOLD - told.filter(({ ended }) => ended === null).length)
+  return [...over, ...untold.slice(capacity)]
 }
 
 /** The warning of a monitor about the surplus proposals that are still open. There is none without them. */

@@ -133,7 +133,7 @@ describe("an invalidation to a point that is not behind the checkpoint", () => {
       const feed = numbered(5)
       const { runtime, storage } = yield* startPruned(feed, a, 100)
       yield* delivering.reached
-      yield* waitUntil("all is minted", () => feed.emitted === 1)
+      yield* waitUntil("all is committed", () => feed.emitted === 1)
       feed.fork(3, "x", [transfer(40)], [transfer(50)])
       yield* waitUntil(
         "the network waits for the attempt",

@@ -60,7 +60,7 @@ describe("a sink that does not take its retractions", () => {
         assert.deepInclude(yield* networkNow(runtime, "test"), { state: "INVALIDATING" })
         assert.strictEqual(retractions(b), 0)
         // Nothing goes back, and nobody hears of a replacement, before the last retraction is over.
-        assert.deepInclude(yield* storage.pipeline("test"), { minted: endOf(2), checkpoint: endOf(2) })
+        assert.deepInclude(yield* storage.pipeline("test"), { committed: endOf(2), checkpoint: endOf(2) })
         for (const { words } of [a, b, c]) assert.notInclude(words(), "+2000")
         broken = false
         yield* resourcesOf(runtime).putSink({ id: "b", module: "host:b", config: {} })

@@ -45,7 +45,7 @@ describe("what is retracted", () => {
         },
       )
       yield* delivering.reached
-      yield* waitForNetwork(runtime, "all is minted", ({ inFlightEvents }) => inFlightEvents === total)
+      yield* waitForNetwork(runtime, "all is committed", ({ inFlightEvents }) => inFlightEvents === total)
       feed.fork(1, "x", [transfer(1_000)], [])
       yield* waitUntil("its replacement is offered", () => attempted === 3)
       yield* delivering.open

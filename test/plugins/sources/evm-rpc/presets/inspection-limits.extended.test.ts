@@ -52,24 +52,26 @@ const start = Effect.gen(function* () {
 it.live.each([
   ["used", 150, 6],
   ["held", 50, 3],
-] as const)("%s tokens beyond the %i that page stay named, and page once there is room", ([kind, room, floods]) =>
-  Effect.gen(function* () {
-    const { node, flood, give, inspect } = yield* start
-    const holder = kind === "used" ? ACCOUNT : flood
-    yield* give(holder, floods)
-    const full = yield* inspect(holder, yield* inspect(holder))
-    assert.lengthOf(pagersIn(full), room)
-    assert.lengthOf(full.unwatched!, 30 * floods - room)
-    assert.strictEqual(/unlimited approval.* 72 /.test(full.blindSpots!.join()), kind === "used")
+] as const)(
+  "%s tokens beyond the %i that page stay named, and page once there is capacity",
+  ([kind, capacity, floods]) =>
+    Effect.gen(function* () {
+      const { node, flood, give, inspect } = yield* start
+      const holder = kind === "used" ? ACCOUNT : flood
+      yield* give(holder, floods)
+      const full = yield* inspect(holder, yield* inspect(holder))
+      assert.lengthOf(pagersIn(full), capacity)
+      assert.lengthOf(full.unwatched!, 30 * floods - capacity)
+      assert.strictEqual(/unlimited approval.* 72 /.test(full.blindSpots!.join()), kind === "used")
 
-    const index = keccak256(concat([pad(holder), pad("0x0")]))
-    for (const { address } of pagersIn(full).slice(0, 25))
-      yield* wait(() => node.client.setStorageAt({ address: address as Address, index, value: pad("0x0") }))
-    yield* wait(() => node.mine(1))
-    const freed = yield* inspect(holder, full)
-    assert.lengthOf(pagersIn(freed), room + 25)
-    assert.lengthOf(freed.unwatched!, 30 * floods - room - 25)
-  }),
+      const index = keccak256(concat([pad(holder), pad("0x0")]))
+      for (const { address } of pagersIn(full).slice(0, 25))
+        yield* wait(() => node.client.setStorageAt({ address: address as Address, index, value: pad("0x0") }))
+      yield* wait(() => node.mine(1))
+      const freed = yield* inspect(holder, full)
+      assert.lengthOf(pagersIn(freed), capacity + 25)
+      assert.lengthOf(freed.unwatched!, 30 * floods - capacity - 25)
+    }),
 )
 
 it.live.each([
@@ -79,7 +81,7 @@ it.live.each([
   Effect.gen(function* () {
     const { node, give, inspect } = yield* start
     const logs = (yield* give(WALLET, floods)).flatMap((receipt) => receipt.logs)
-    // Tokens without code do not wait for room.
+    // Tokens without code do not wait for capacity.
     if (limit === "are checked")
       yield* wait(() => Promise.all(logs.map(({ address }) => node.client.setCode({ address, bytecode: "0x00" }))))
     const { blindSpots } = yield* inspect(WALLET, yield* inspect(WALLET))

@@ -117,7 +117,7 @@ describe("calls of the contracts that a factory made", () => {
       assert.deepStrictEqual(places(second.driven.events), ["111:1", ...rest])
       yield* second.stop
 
-      // The pipeline minted the first call of block 111 only.
+      // The pipeline committed the first call of block 111 only.
       const inside = { primary: 111, secondary: 1 }
       const third = yield* drive(evm, {
         interests,

@@ -279,7 +279,7 @@ describe("what is known of a factory", () => {
       assert.isTrue(second.driven.batches.every(({ pending }) => (pending?.size ?? 0) === 0))
       yield* second.stop
 
-      // The pipeline minted the first part of block 212 only.
+      // The pipeline committed the first part of block 212 only.
       const inside = { primary: 212, secondary: 2 ** 20 + 2 }
       const records = [...recordsOf(first.driven), ...recordsOf(second.driven)].filter(
         ({ cursor }) => cursor.primary < 212 || (cursor.primary === 212 && cursor.secondary <= inside.secondary),
