@@ -6,7 +6,7 @@ import type { JsonObject } from "./fields.ts"
 /** Says that a match of an `edge` or `absence` gate begins or ends an alert, or is a reminder of it. */
 export interface Alert {
   readonly status: "firing" | "resolved"
-  /** The value of the gate's `by`; empty without one. */
+  /** The value of the gate's `by`; empty without one. Text of over 127 characters is replaced by its hash. */
   readonly key: string
   /** When the predicate began to hold, or the absence began, in seconds since 1970. */
   readonly since: number
@@ -14,7 +14,7 @@ export interface Alert {
   readonly id: string
   /**
    * The number of the reminder, from 1, if the match says that the alert still fires. A reminder's retraction does not
-   * end the alert.
+   * end the alert. A silenced destination gets no reminders, and a backfill sends none.
    */
   readonly reminder?: number
   /** Set if the match is a reminder with a new event, for which the gate's `repeatWhen` holds. */
@@ -30,6 +30,7 @@ export interface Alert {
   readonly incident?: string
   /**
    * Why the alert was resolved, if a change of the monitor, its list or its members, or the end of a backfill did that.
+   * The match then repeats the event that fired the alert, or that made it critical.
    */
   readonly reason?: "monitor_edited" | "monitor_disabled" | "monitor_deleted" | "key_removed" | "backfill_ended"
 }
