@@ -24,14 +24,20 @@ export type Approval = typeof Approval.Type
 /** The details that every listed proposal to a Safe has. */
 const SafeDetails = Schema.Struct({
   nonce: Schema.String,
+  /** The Safe's next nonce. */
   safe_nonce: Schema.String,
+  /** This hash and the next two are computed from the proposal's fields, and not taken from the service. */
   safe_tx_hash: Schema.String,
   domain_hash: Schema.String,
   message_hash: Schema.String,
+  /** The hash that the service gave, if it differs. Signatures of that hash do not count. */
   claimed_hash: Text,
+  /** The owners whose signatures were verified. */
   signers: Texts,
   threshold: Schema.String,
+  /** The targets of delegate calls, except Safe's libraries and `trusted` contracts. */
   delegates: Texts,
+  /** Whether the gas refund could take a fifth of the Safe's balance. The largest refund is the last of the calls. */
   refund_drains: Schema.Boolean,
 })
 export type SafeDetails = typeof SafeDetails.Type & QueueDetails
@@ -40,13 +46,20 @@ export type SafeDetails = typeof SafeDetails.Type & QueueDetails
 export const QueueDetails = Schema.Struct({
   ...SafeDetails.fields,
   approves: Schema.NullOr(Schema.Array(Approval)),
+  /** An owner that is itself a Safe, and whose own queue has a signed proposal to approve this one. */
   approver: Text,
+  /** The IDs of the operations that a Safe's proposal has scheduled in a timelock, which is then the `executor`. */
   operations: Schema.NullOr(Texts),
+  /** Set if a Safe's proposal was executed, but its call failed. */
   has_failed: Flag,
+  /** Set if a Safe's proposal only executes a call that already has an alert in another queue. */
   runs_announced: Flag,
+  /** Set if the call counts as cancelled or replaced, but the logs that would show its execution could not be read. */
   may_have_run: Flag,
+  /** The hashes of the calls in a Compound timelock. */
   hashes: Texts,
   title: Schema.String,
+  /** The end of a governor's vote, as a block number or a Unix time, depending on the governor. */
   vote_end: Schema.String,
   /** Who may run an operation of an AccessManager. No other call has a caller. */
   caller: Text,

@@ -100,8 +100,11 @@ export const waitingType = (queue: QueueName): RecordType => ({
     ended: { kind: "string", optional: true },
     runs_from: { kind: "number", optional: true },
     runs_until: { kind: "number", optional: true },
+    /** Whether this is the call's first event. */
     is_new: { kind: "bool" },
+    /** Whether its stage, time or content has changed in a way that sends an update. */
     is_changed: { kind: "bool" },
+    /** Whether a watch would raise a critical alarm for the call. */
     pages: { kind: "bool" },
     details: { kind: "record", fields: QUEUE_DETAILS[queue] },
   },

@@ -48,7 +48,7 @@ export const finding = (known: Pick<Finding, "kind" | "found_by" | "address"> & 
 
 /**
  * Why a call was not run ahead of time as a whole: it or a part of it would revert today, its content is unknown, no node offers the method, none
- * answered in time, or their answers were errors or malformed.
+ * answered in time, their answers were errors or malformed, or it schedules calls in more than three timelocks.
  */
 export const NotRun = Schema.Literals(["reverts", "unknown", "unsupported", "timeout", "failed", "too_many"])
 export type NotRun = typeof NotRun.Type

@@ -7,7 +7,10 @@ import type { QueueBlock, WaitingCall } from "../waiting-call.ts"
 import { senderOf } from "./decoded.ts"
 import type { SimulatedCall } from "./simulation.ts"
 
-/** A call that has no time yet is run this much later. That covers a delay of two weeks, and Compound's timelock still accepts it. */
+/**
+ * A call that has no time yet is run this much later. That covers a delay of two weeks, and Compound's timelock still accepts it.
+ * With a longer delay, the simulation succeeds only once the call is queued.
+ */
 const LATER_SECONDS = 15 * 86_400
 
 const ABI = parseAbi([

@@ -2,7 +2,7 @@
  * The oracle of harm: a call pages while it waits if and only if running it pages, and for the same addresses.
  *
  * A running server judges random batches in real queues, and each batch is then run. The comparison has no exception. The
- * batches only keep clear of those that "Where a verdict and the alarms differ" in docs/reference/verdicts.md lists.
+ * batches only keep clear of those that "Where a verdict and the alarms differ" in docs/reference/queued-calls.md lists.
  */
 import { assert, layer } from "@effect/vitest"
 import { Context, Effect, Layer } from "effect"
