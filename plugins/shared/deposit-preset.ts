@@ -8,7 +8,7 @@ import { draftsFrom, type Values } from "./preset-values.ts"
 const PAYMENTS: PresetParameter = {
   name: "payments",
   description:
-    "required with list; set it to true for a ledger, so that each deposit is found and has a payment id that survives reorgs",
+    "required with list; set it to true for a ledger, so that each deposit is found and has a payment ID that survives reorgs",
   type: "text",
 }
 
@@ -41,7 +41,7 @@ const OF_ACCOUNTS: ReadonlyArray<PresetParameter> = [
   },
   {
     name: "own",
-    description: "with payments=true, the ids of lists of your own wallets; transfers from them are not deposits",
+    description: "with payments=true, the IDs of lists of your own wallets; transfers from them are not deposits",
     type: "text",
   },
   { name: "coin", description: "with payments=true, set it to false to ignore the native token", type: "text" },

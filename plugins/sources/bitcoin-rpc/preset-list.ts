@@ -4,7 +4,7 @@ import { shortAddress } from "../../shared/worded-values.ts"
 
 export const LIST: PresetParameter = {
   name: "list",
-  description: "the id of a list of addresses, to watch in place of the address",
+  description: "the ID of a list of addresses, to watch in place of the address",
   type: "text",
 }
 

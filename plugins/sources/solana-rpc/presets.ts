@@ -78,7 +78,7 @@ const plainDeposits: Preset<Facts> = {
       description: "the smallest deposit to report, in SOL, or in whole tokens if token is set",
       type: "amount",
     },
-    { name: "list", description: "the id of a list of wallets; the address is then the mint", type: "text" },
+    { name: "list", description: "the ID of a list of wallets; the address is then the mint", type: "text" },
   ],
   misfit: (subject, { list }) => {
     if (list !== undefined) return unlessMint(subject)

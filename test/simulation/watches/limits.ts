@@ -1,5 +1,5 @@
 /*
- * The limits of a watch, as docs/reference/watches.md and docs/reference/presets.md state them. They are the oracle's only
+ * The limits of a watch, as docs/reference/watches.md and the blind spots of `watch` state them. They are the oracle's only
  * exceptions. Where the manual leaves room, as with "about a minute", a page is allowed but not demanded.
  */
 import { HOUR } from "../../support/constants.ts"

@@ -28,7 +28,13 @@ export const failedCalls = preset({
   name: "failed-calls",
   description: "A transaction to a contract, or from an account, reverts.",
   parameters: [
-    { name: "count", description: "how many must fail within window", type: "number", default: "1", range: [1, 1000] },
+    {
+      name: "count",
+      description: "how many must fail within window; above 1, the severity is warning instead of info",
+      type: "number",
+      default: "1",
+      range: [1, 1000],
+    },
     {
       name: "window",
       description: "the period over which failures are counted",

@@ -169,7 +169,7 @@ const plainDeposits = preset({
       type: "text",
       default: "transaction",
     },
-    { name: "list", description: "the id of a list of wallets; the address is then the token", type: "text" },
+    { name: "list", description: "the ID of a list of wallets; the address is then the token", type: "text" },
   ],
   misfit: (subject, values) =>
     values["list"] === undefined ? needsWallet(subject) : unless(is(subject, "erc20"), subject, "an ERC-20 token"),
