@@ -4,12 +4,24 @@ import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { parse } from "yaml"
 import { parseDotEnv } from "../../server/cli/process/read-dot-env.ts"
+import { SimulatedChain } from "../../server/devnet/simulated/chain.ts"
+import { simulatedNode } from "../../server/devnet/simulated/node.ts"
 import { startChat } from "../support/destinations/chat.ts"
 import { slackWebhook } from "../support/destinations/slack.ts"
 import { startServe, temporaryFolder, writeFiles } from "../support/process.ts"
 import { startReceiver } from "../support/receiver.ts"
 import { assertValidSeeds, validatorIn } from "../support/seed-schemas.ts"
 import { contentOf, run, startProtocolChain } from "../support/setup.ts"
+
+it.live("init prints the quirks of the node's chain, and of no other", () =>
+  Effect.gen(function* () {
+    const avalanche = yield* simulatedNode(new SimulatedChain({ chainId: 43_114 }).mine(10))
+    const init = yield* run(yield* temporaryFolder, "init", "--rpc-url", avalanche.url, "--yes")
+    assert.strictEqual(init.code, 0, init.text)
+    assert.match(init.text, /^ {2}AVAX that is imported .* Watch the recipient's balance with a state monitor\.$/m)
+    assert.notInclude(init.text, "HyperCore")
+  }),
+)
 
 describe("init and add", () => {
   it.live("lead from a node and an address to a message in Slack", () =>

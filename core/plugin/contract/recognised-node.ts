@@ -14,7 +14,7 @@ export interface RecognisedNode {
   readonly id: string
   /** What the node serves, as the end of a sentence that begins "The node serves". */
   readonly summary: string
-  /** Sentences about what this node rules out, such as "It has no old logs, so …". */
+  /** Sentences about what this node rules out, such as "It has no old logs, so …", and about its chain's quirks. */
   readonly limits?: ReadonlyArray<string>
   /** The network's config. It holds the node's URL, or the reference to it if that was given. */
   readonly config: JsonObject

@@ -10,7 +10,8 @@ const RecognisedNodeType = builder.objectRef<RecognisedNode>("RecognisedNode").i
     suggestedId: t.exposeID("id", { description: "An id that suits the chain, such as `ethereum`. It may be taken." }),
     summary: t.exposeString("summary", { description: "Its chain, its newest block, and when blocks will be read." }),
     limits: t.stringList({
-      description: "Sentences about what this node rules out, such as events from before a long stop.",
+      description:
+        "Sentences about what this node rules out, such as events from before a long stop, and about its chain's quirks.",
       resolve: ({ limits = [] }) => limits,
     }),
     config: t.expose("config", { type: "JSON", description: "For `putNetwork`. It holds the given URL or reference." }),

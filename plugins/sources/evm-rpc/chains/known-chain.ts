@@ -46,6 +46,8 @@ export interface KnownChain {
   readonly nodesOmitLogs?: true
   /** Its name in the URLs of Safe's own service, from the package @safe-global/api-kit. */
   readonly safeServiceName?: string
+  /** What its users must know, whichever node they use. `init` prints these sentences. */
+  readonly quirks?: ReadonlyArray<string>
   /** The one of its `tokens` that wraps its coin one to one. */
   readonly wrappedCoin?: string
   /** Its major tokens, from the Aave address book by BGD Labs (`@bgd-labs/aave-address-book` 4.44). */

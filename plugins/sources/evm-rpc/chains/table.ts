@@ -5,6 +5,42 @@ const MINUTE = 60_000
 /** The finality of a rollup whose blocks wait for their proofs. */
 const WAIT_FOR_PROOFS = 16 * 60 * MINUTE
 
+/** What users of some chains must know. Each says what happens, and then what to do. */
+const QUIRKS = {
+  ethLogs:
+    "From the Glamsterdam hard fork on, each ETH payment also logs a Transfer, so a monitor of all tokens matches ETH payments too. Review any such monitor.",
+  shallowSafe:
+    "On some nodes, a safe block is only one or two blocks deep, and can be replaced. Credit deposits with confirmations: finalized.",
+  baseBlocks:
+    "Blocks come every 200 ms, so 12 confirmations take 2.4 s, and the default journal_depth covers under four minutes. Review any number of blocks that you chose for a slower chain.",
+  bnbBlocks:
+    "Blocks come every 450 ms, so several share a timestamp. Review any number of blocks that you chose for a slower chain.",
+  builtInTokens:
+    "B20 and CAS20 tokens are built into the node, so their code shows no events. Ignore a warning that such a token does not emit one.",
+  b20Pause:
+    "The preset paused misses the pause of a B20 token. Monitor the event Paused(address indexed updater, uint8[] features) yourself.",
+  gasRefunds:
+    "From the Lagoon hard fork on, a block can end with a transaction that records gas refunds. A transaction selector sees it as a call to the zero address.",
+  hypercore:
+    "Most nodes leave out transfers from HyperCore, of the native token and of other tokens. Use only nodes that show system transactions, such as nanoreth without --hl-node-compliant.",
+  importedAvax:
+    "AVAX that is imported from the P-Chain or the X-Chain has no EVM transaction, so native_transfer misses it. Watch the recipient's balance with a state monitor.",
+  proposedBlocks:
+    "The latest block is only proposed, and can be replaced. Credit deposits with confirmations: finalized.",
+  oldStateSyncs:
+    "In blocks from before the Madhugiri hard fork of 2025, most nodes have the logs of bridge deposits only in receipts. Keep audit: receipts if you read those blocks.",
+  bridgedPol:
+    "native_transfer finds bridged POL only with depth: any, and only if the node traces state syncs. Also watch the Deposit events of 0x0000000000000000000000000000000000001010. Include payment in both monitors, or a deposit can count twice.",
+  celoAsToken:
+    "native_transfer finds CELO that is sent through its token contract only with depth: any, and only if the node supports callTracer. Also watch the token's Transfer events. Include payment in both monitors, or a deposit can count twice.",
+  besuTraces:
+    "Many nodes run Besu, whose trace_block can mark a successful payment as reverted, so that it is missed. Use nodes that support callTracer.",
+  requestedPayments:
+    "A transaction of type 0x71 only asks the sender's account to pay, and the selectors transaction and call show that request. Credit only matches of native_transfer.",
+  unprovenPayments:
+    "The node may give no proof that a smart account made a requested payment. The monitor's error then lists the block as skipped, and you need to recheck it.",
+}
+
 /** One row for each chain of which something is known, in the order of their ids. Any other chain works without a row. */
 export const CHAINS: ReadonlyArray<KnownChain> = [
   // Ethereum
@@ -18,6 +54,7 @@ export const CHAINS: ReadonlyArray<KnownChain> = [
     idles: "never",
     coinLogs: "eip-7708",
     safeServiceName: "eth",
+    quirks: [QUIRKS.ethLogs, QUIRKS.shallowSafe],
     wrappedCoin: "0xc02aaa39b223fe8d0a0e5c4f27ead9083c756cc2",
     tokens: [
       "0xc02aaa39b223fe8d0a0e5c4f27ead9083c756cc2", // WETH
@@ -50,6 +87,7 @@ export const CHAINS: ReadonlyArray<KnownChain> = [
     usualFinalityMs: 40 * MINUTE,
     idles: "never",
     safeServiceName: "oeth",
+    quirks: [QUIRKS.gasRefunds],
     wrappedCoin: "0x4200000000000000000000000000000000000006",
     tokens: [
       "0xda10009cbd5d07dd0cecc66161fc93d7c9000da1", // DAI
@@ -76,6 +114,7 @@ export const CHAINS: ReadonlyArray<KnownChain> = [
     usualFinalityMs: 5 * MINUTE,
     idles: "never",
     safeServiceName: "bnb",
+    quirks: [QUIRKS.bnbBlocks, QUIRKS.builtInTokens],
     wrappedCoin: "0xbb4cdb9cbd36b01bd1cbaebf2de08d9173bc095c",
     tokens: [
       "0xbb4cdb9cbd36b01bd1cbaebf2de08d9173bc095c", // WBNB
@@ -117,6 +156,7 @@ export const CHAINS: ReadonlyArray<KnownChain> = [
     explorer: "https://uniscan.xyz",
     idles: "briefly",
     safeServiceName: "unichain",
+    quirks: [QUIRKS.gasRefunds],
   },
   // Polygon
   {
@@ -129,6 +169,7 @@ export const CHAINS: ReadonlyArray<KnownChain> = [
     idles: "never",
     nodesOmitLogs: true,
     safeServiceName: "pol",
+    quirks: [QUIRKS.bridgedPol, QUIRKS.oldStateSyncs],
     wrappedCoin: "0x0d500b1d8e8ef31e21c99d1db9a6444d3adf1270",
     tokens: [
       "0x8f3cf7ad23cd3cadbd9735aff958023239c6a063", // DAI
@@ -151,6 +192,7 @@ export const CHAINS: ReadonlyArray<KnownChain> = [
     explorer: "https://monadscan.com",
     idles: "briefly",
     safeServiceName: "monad",
+    quirks: [QUIRKS.proposedBlocks],
   },
   // Sonic
   {
@@ -179,7 +221,14 @@ export const CHAINS: ReadonlyArray<KnownChain> = [
   // Lens
   { id: 232, coin: "GHO", coinLogs: "zk-stack" },
   // ZKsync Sepolia Testnet
-  { id: 300, coin: "ETH", family: "zksync", usualFinalityMs: WAIT_FOR_PROOFS, coinLogs: "zk-stack" },
+  {
+    id: 300,
+    coin: "ETH",
+    family: "zksync",
+    usualFinalityMs: WAIT_FOR_PROOFS,
+    coinLogs: "zk-stack",
+    quirks: [QUIRKS.requestedPayments, QUIRKS.unprovenPayments],
+  },
   // ZKsync Era
   {
     id: 324,
@@ -191,6 +240,7 @@ export const CHAINS: ReadonlyArray<KnownChain> = [
     idles: "briefly",
     coinLogs: "zk-stack",
     safeServiceName: "zksync",
+    quirks: [QUIRKS.requestedPayments, QUIRKS.unprovenPayments],
     wrappedCoin: "0x5aea5775959fbc2557cc8789bc1bf90a239d9a91",
     tokens: [
       "0x1d17cbcf0d6d143135ae902365d2e5e2a16538d4", // USDC
@@ -213,7 +263,7 @@ export const CHAINS: ReadonlyArray<KnownChain> = [
     safeServiceName: "wc",
   },
   // Hyperliquid EVM Testnet
-  { id: 998, coin: "HYPE", family: "hyperevm" },
+  { id: 998, coin: "HYPE", family: "hyperevm", quirks: [QUIRKS.hypercore] },
   // HyperEVM
   {
     id: 999,
@@ -222,6 +272,7 @@ export const CHAINS: ReadonlyArray<KnownChain> = [
     explorer: "https://hyperevmscan.io",
     family: "hyperevm",
     idles: "briefly",
+    quirks: [QUIRKS.hypercore],
   },
   // Polygon zkEVM
   { id: 1101, names: ["zkevm"], coin: "ETH", usualFinalityMs: WAIT_FOR_PROOFS },
@@ -260,6 +311,7 @@ export const CHAINS: ReadonlyArray<KnownChain> = [
     usualFinalityMs: 40 * MINUTE,
     idles: "never",
     safeServiceName: "base",
+    quirks: [QUIRKS.baseBlocks, QUIRKS.builtInTokens, QUIRKS.b20Pause],
     wrappedCoin: "0x4200000000000000000000000000000000000006",
     tokens: [
       "0x4200000000000000000000000000000000000006", // WETH
@@ -316,6 +368,7 @@ export const CHAINS: ReadonlyArray<KnownChain> = [
     idles: "briefly",
     celoToken: "0x471ece3750da237f93b8e339c536989b8978a438",
     safeServiceName: "celo",
+    quirks: [QUIRKS.celoAsToken],
     tokens: [
       "0xceba9300f2b948710d2653dd7b07f33a8b32118c", // USDC
       "0x48065fbbe25f71c9282ddf5e1cd6d6a887483d5e", // USD₮
@@ -330,6 +383,7 @@ export const CHAINS: ReadonlyArray<KnownChain> = [
     explorer: "https://testnet.snowtrace.io",
     family: "avalanche",
     idles: "briefly",
+    quirks: [QUIRKS.importedAvax],
   },
   // Avalanche
   {
@@ -341,6 +395,7 @@ export const CHAINS: ReadonlyArray<KnownChain> = [
     usualFinalityMs: 5 * MINUTE,
     idles: "never",
     safeServiceName: "avax",
+    quirks: [QUIRKS.importedAvax],
     wrappedCoin: "0xb31f66aa3c1e785363f0875a1b74e27b85fd66c7",
     tokens: [
       "0x49d5c2bdffac6ce2bfdb6640f4f80f226bc10bab", // WETH.e
@@ -355,7 +410,7 @@ export const CHAINS: ReadonlyArray<KnownChain> = [
     ],
   },
   // Celo Alfajores
-  { id: 44_787, coin: "A-CELO", celoToken: "0xf194afdf50b03e69bd7d057c1aa9e10c9954e4c9" },
+  { id: 44_787, coin: "A-CELO", celoToken: "0xf194afdf50b03e69bd7d057c1aa9e10c9954e4c9", quirks: [QUIRKS.celoAsToken] },
   // Sophon
   { id: 50_104, coin: "SOPH", coinLogs: "zk-stack" },
   // Ink
@@ -366,6 +421,7 @@ export const CHAINS: ReadonlyArray<KnownChain> = [
     explorer: "https://explorer.inkonchain.com",
     idles: "briefly",
     safeServiceName: "ink",
+    quirks: [QUIRKS.gasRefunds],
     wrappedCoin: "0x4200000000000000000000000000000000000006",
     tokens: [
       "0x4200000000000000000000000000000000000006", // WETH
@@ -375,7 +431,7 @@ export const CHAINS: ReadonlyArray<KnownChain> = [
     ],
   },
   // Linea Sepolia Testnet
-  { id: 59_141, coin: "ETH", family: "linea", usualFinalityMs: WAIT_FOR_PROOFS },
+  { id: 59_141, coin: "ETH", family: "linea", usualFinalityMs: WAIT_FOR_PROOFS, quirks: [QUIRKS.besuTraces] },
   // Linea
   {
     id: 59_144,
@@ -386,6 +442,7 @@ export const CHAINS: ReadonlyArray<KnownChain> = [
     usualFinalityMs: WAIT_FOR_PROOFS,
     idles: "briefly",
     safeServiceName: "linea",
+    quirks: [QUIRKS.besuTraces],
     wrappedCoin: "0xe5d7c2a44ffddf6b295a15c148167daaaf5cf34f",
     tokens: [
       "0xe5d7c2a44ffddf6b295a15c148167daaaf5cf34f", // WETH
@@ -404,6 +461,7 @@ export const CHAINS: ReadonlyArray<KnownChain> = [
     explorer: "https://amoy.polygonscan.com",
     family: "polygon",
     idles: "briefly",
+    quirks: [QUIRKS.bridgedPol, QUIRKS.oldStateSyncs],
   },
   // Berachain
   {
@@ -464,11 +522,17 @@ export const CHAINS: ReadonlyArray<KnownChain> = [
     usualFinalityMs: 20 * MINUTE,
     idles: "never",
     coinLogs: "eip-7708",
+    quirks: [QUIRKS.ethLogs, QUIRKS.shallowSafe],
   },
   // Arc Testnet, whose coin is not named either
   { id: 5_042_002, family: "arc", coinLogs: "eip-7708" },
   // Celo Sepolia Testnet
-  { id: 11_142_220, coin: "S-CELO", celoToken: "0x471ece3750da237f93b8e339c536989b8978a438" },
+  {
+    id: 11_142_220,
+    coin: "S-CELO",
+    celoToken: "0x471ece3750da237f93b8e339c536989b8978a438",
+    quirks: [QUIRKS.celoAsToken],
+  },
   // Sepolia
   {
     id: 11_155_111,
@@ -480,6 +544,7 @@ export const CHAINS: ReadonlyArray<KnownChain> = [
     idles: "never",
     coinLogs: "eip-7708",
     safeServiceName: "sep",
+    quirks: [QUIRKS.ethLogs, QUIRKS.shallowSafe],
   },
   // OP Sepolia
   {

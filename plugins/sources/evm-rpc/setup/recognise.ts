@@ -165,7 +165,7 @@ export const recogniseEvm = Effect.fnUntraced(function* (written: string, purpos
   const wait = asked ?? (isLocal ? WAITS.local : usualWait(blockMs))
   const headFirst = mayTrade && purpose === "alerts"
   const isThrifty = mayTrade && asked === WAITS.alerts
-  const nodesOmitLogs = knownChain(chainId)?.nodesOmitLogs === true
+  const { nodesOmitLogs = false, quirks = [] } = knownChain(chainId) ?? {}
   const audits = purpose === "deposits" || (nodesOmitLogs && !isLocal)
   const trustsLogs = isThrifty && !audits && blockMs > 0
   const pollMs = isThrifty ? alertsPollMs(blockMs) : isLocal ? 250 : 1000
@@ -192,7 +192,7 @@ export const recogniseEvm = Effect.fnUntraced(function* (written: string, purpos
   return {
     id: idOf(name ?? "") || `chain-${chainId}`,
     summary: `chain ${chainId}${name === null || name === "local" ? "" : ` (${name})`}, at block ${height}. ${[wait.summary, ...trades].join(" ")}`,
-    limits: [...oldHead, ...limits],
+    limits: [...oldHead, ...limits, ...quirks],
     config: {
       chain_id: chainId,
       urls: [isReference ? written : url.href],

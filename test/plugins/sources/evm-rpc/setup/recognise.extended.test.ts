@@ -2,6 +2,7 @@ import * as NodeServices from "@effect/platform-node/NodeServices"
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Fiber, Layer, Struct } from "effect"
 import { Egress, type NetworkPurpose, Secrets } from "../../../../../core/plugin/index.ts"
+import { knownChain } from "../../../../../plugins/sources/evm-rpc/chains/table.ts"
 import evmRpc from "../../../../../plugins/sources/evm-rpc/index.ts"
 import { SimulatedChain } from "../../../../../server/devnet/simulated/chain.ts"
 import { noStateOverrides } from "../../../../../server/devnet/simulated/faults/state.ts"
@@ -13,7 +14,10 @@ import { resourcesOf, startRuntime } from "../../../../support/runtime.ts"
 import { tickUntil } from "../../../../support/test-clock.ts"
 import { waitUntil } from "../../../../support/wait.ts"
 
-const nodeOf = (blockMs: number, chainId = 1) =>
+/** A public chain without quirks, so that `limits` are those of the node alone. */
+const GNOSIS = 100
+
+const nodeOf = (blockMs: number, chainId = GNOSIS) =>
   simulatedNode(new SimulatedChain({ chainId, timestampOf: (n) => 1e9 + Math.floor((n * blockMs) / 1000) }).mine(1500))
 
 const recognise = ({ url }: SimulatedNode, purpose?: NetworkPurpose) =>
@@ -37,7 +41,7 @@ describe("a new EVM network", () => {
       const chosen = Struct.omit(config, ["chain_id", "urls", "confirmations", "start"])
       assert.deepStrictEqual<object>(chosen, expected)
       assert.strictEqual(summary.includes("goes unnoticed"), "trust_logs" in expected)
-      assert.deepStrictEqual(limits, [])
+      assert.deepStrictEqual(limits, knownChain(chainId)?.quirks ?? [])
     }),
   )
 
