@@ -1,9 +1,12 @@
 import type { ListScope } from "./lists.ts"
 
 /**
- * The types of the fields that a selector yields. They drive three things: the type check of predicates, the JSON of a
- * match's event, and the walk that derives a match's id.
- * docs/reference/predicates.md has the table of kinds: `int` is a bigint, `number` a safe integer, and `double` any finite number.
+ * The type of a field that a selector yields. Predicates are checked against it, and it decides the JSON of a match's
+ * event and how the match's ID is derived.
+ *
+ * A source gives an array for a `list`, an object for a `record`, and for the other kinds what {@link ScalarKind} says.
+ * If a value does not fit its kind, the event is skipped, and its monitor gets the fault `events_undecodable`. A
+ * recheck reads the event again after each reload of the plugin, and after each restart.
  */
 export type FieldType = (
   | { readonly kind: ScalarKind; readonly optional?: boolean; readonly width?: Width }
@@ -26,7 +29,17 @@ export interface Width {
 }
 
 /**
- * The type of a field that holds a single value. It decides how predicates compare the value, and how JSON shows it.
+ * The kind of a field that holds a single value.
+ *
+ * | kind | the source gives | in JSON | in a predicate |
+ * | --- | --- | --- | --- |
+ * | `bool` | a boolean | boolean | `bool` |
+ * | `int` | a `bigint` | decimal string | `int` |
+ * | `number` | a whole `number` below 2^53 | number | `int` |
+ * | `double` | any finite `number` | number | `double` |
+ * | `string` | a string | string | `string` |
+ * | `bytes` | `0x` and lowercase hex | string | `bytes` |
+ * | `address` | a string, in the source's canonical form | string, as the source formats it | `address` |
  */
 export type ScalarKind = "bool" | "int" | "number" | "double" | "string" | "bytes" | "address"
 

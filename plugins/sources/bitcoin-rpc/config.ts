@@ -7,7 +7,7 @@ export const Config = Schema.Struct({
   ...nodeFields,
   confirmations: Schema.optionalKey(between(0, 100_000)).annotateKey({
     description:
-      "How many blocks must follow a block before it is read; 0 is what wallets call one confirmation. By default an hour's worth, such as 5 on Bitcoin.",
+      "How many blocks must follow a block before it is read; 0 is what wallets call one confirmation. By default an hour's worth, which is 5 on Bitcoin, 23 on Litecoin and 59 on Dogecoin, or 0 on regtest.",
   }),
   start: startField(/^[0-9a-fA-F]{64}$/),
   poll_interval_ms: pollIntervalField(5000),

@@ -10,7 +10,8 @@ export interface PaidOutput {
 
 /**
  * Returns a chain's CAIP-2 id, which holds the start of its first block's hash. The chains that have split from Bitcoin
- * share that block, but `identify` refuses their nodes.
+ * share that block, but `identify` refuses their nodes. All signets share one id, and so do all regtest chains of a
+ * currency.
  */
 export const chainIdOf = ({ genesis }: Chain): string => `bip122:${genesis.slice(0, 32)}`
 

@@ -24,7 +24,7 @@ const OutputSelector = Schema.Struct({
   }),
   include: Schema.optionalKey(Schema.Array(Included)).annotateKey({
     description:
-      "With op_return, in either spelling, the event has the data of its transaction's OP_RETURN outputs. With payment, it has the payment and its id.",
+      "With op_return, in either spelling, the event has the data of its transaction's first eight OP_RETURN outputs, in which any sender can write any text. With payment, it has the payment and its id.",
   }),
 })
 export type OutputSelector = typeof OutputSelector.Type

@@ -43,7 +43,8 @@ export const Config = Schema.Struct({
     description: "The time between polls, such as 30s or 5m, up to a day.",
   }),
   items: Schema.optionalKey(Path).annotateKey({
-    description: 'The path of the elements in the response; "" if they are the whole response.',
+    description:
+      'The path of the elements in the response, which may be an array or an object; "" if they are the whole response.',
   }),
   // An array is always several paths, so a single array of keys is written inside one.
   id: Schema.optionalKey(Schema.Union([DottedPath, Schema.Array(Path).check(Schema.isMinLength(1))])).annotateKey({

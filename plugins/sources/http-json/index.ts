@@ -17,6 +17,13 @@ export type HttpJsonSelector = Input<typeof Selector.Encoded>
  * Polls a web service that answers with JSON. It emits each answer as a sample, or else the new and changed elements of
  * a list or an object in it.
  *
+ * A path in `id` that is an array of keys needs a second pair of brackets, because an array there means several paths.
+ * If you change `id`, every element whose ID changes is `new` again. If `items` is an object, its keys are the default
+ * IDs, and a field with the path `""` reads the value itself.
+ *
+ * The source follows no redirects, and reads a next page only at the origin of `url`. If a service alternates between
+ * fresh and stale data, each switch is reported as a change.
+ *
  * @example
  * ```ts
  * import { defineNetwork } from "blockwatcher"

@@ -17,10 +17,10 @@ const Fields: Schema.Codec<Fields> = Schema.Record(
   Schema.Union([
     Type,
     Schema.Struct({
-      type: Type.annotateKey({ description: "The field's type." }),
+      type: Type.annotateKey({ description: "The field's type. A time without a zone is taken as UTC." }),
       path: Schema.optionalKey(Path).annotateKey({ description: "Where its value is. By default, at its name." }),
       fields: Schema.optionalKey(Schema.suspend(() => Fields)).annotateKey({
-        description: "For a list: the fields of each of its elements.",
+        description: "For a list: the fields of each of its elements. One invalid value makes the whole list invalid.",
       }),
     }),
   ]),

@@ -36,7 +36,7 @@ export const untraced = (
 ): BlindSpot => ({
   concerns: ({ id }) => ids.includes(id),
   slots: { from: slot, to: slot },
-  problem: `${amount} lamports reached ${account} as plain SOL up to slot ${slot}, and are not credited, because their payer was not found. Recheck that slot. If that finds nothing, and an explorer shows that someone else sent them, credit them by hand`,
+  problem: `${amount} lamports reached ${account} as plain SOL up to slot ${slot}, and are not credited, because their payer was not found. Recheck that slot. If that finds nothing, and an explorer shows that someone else sent them, credit them by hand, and note their transaction's signature, because a later recheck can still deliver them`,
 })
 
 /** The skipped ranges of the monitors that some blind spots concern, which were seen in a slot. */

@@ -37,7 +37,7 @@ const FundsSelector = Schema.Struct({
   kind: Schema.Literal("funds").annotateKey({
     description: "Compares a balance with its highest in a window of time.",
   }),
-  owner: one("The wallet, all of whose accounts count together."),
+  owner: one("The wallet, all of whose accounts count together. Without it, only the listed accounts are watched."),
   mint: one("The token. Without it, SOL and wrapped SOL are watched."),
   account: several("The token accounts that hold it. With owner, [] names none, and so misses transfers by delegates."),
   window: Schema.String.annotateKey({ description: "A time such as 1h." }),

@@ -27,7 +27,9 @@ export const CallSelector = Schema.Struct({
   depth: Schema.optionalKey(Depth).annotateKey({
     description: "With any, also the calls that contracts make, which needs traces.",
   }),
-  delegate: Schema.optionalKey(Schema.Boolean).annotateKey({ description: "Whether delegate calls count." }),
+  delegate: Schema.optionalKey(Schema.Boolean).annotateKey({
+    description: "Whether delegate calls count. Their to is the implementation.",
+  }),
 })
 export type CallSelector = typeof CallSelector.Type
 

@@ -21,12 +21,14 @@ export const includeKey = {
 }
 export const readsKey = {
   reads: Schema.optionalKey(Reads).annotateKey({
-    description: "Contract state to read with each event, under names of your choice.",
+    description:
+      "Contract state to read with each event, under names of your choice. A value such as $args.owner refers to a field of the event, and $$ stands for a real $.",
   }),
 }
 export const logsKey = {
   logs: Schema.optionalKey(OtherLogs).annotateKey({
-    description: "Other logs of the same transaction, as lists under names of your choice.",
+    description:
+      "Other logs of the same transaction, as lists under names of your choice. Messages leave out a list whose name begins with _. A reverted call has no logs.",
   }),
 }
 

@@ -18,12 +18,17 @@ export const EventSelector = Schema.Struct({
     description: "The contract: one address, several, a list or a factory. All by default.",
   }),
   event: Schema.optionalKey(Signatures).annotateKey({
-    description: "The signature of an event, or several; * for every log.",
+    description:
+      "The signature of an event, or several; * for every log. Write anonymous after the signature of an anonymous event, which matches any log of the same shape.",
   }),
   abi: Schema.optionalKey(Abi).annotateKey({
-    description: "Instead of event: an ABI, all of whose events are selected.",
+    description:
+      "Instead of event: an ABI, all of whose events are selected. It may also be an artifact, solc metadata, an Etherscan response or a Solidity interface.",
   }),
-  args: Schema.optionalKey(ArgumentFilter).annotateKey({ description: "Required values of indexed arguments." }),
+  args: Schema.optionalKey(ArgumentFilter).annotateKey({
+    description:
+      "Required values of indexed arguments. For a string or bytes, give the value itself. For an array or tuple, give its hash.",
+  }),
 })
 export type EventSelector = typeof EventSelector.Type
 

@@ -49,7 +49,7 @@ export const StateSelector = Schema.Struct({
   }),
   each: Schema.optionalKey(Each).annotateKey({
     description:
-      "Members that each get their own sample: a table, a list, a factory, the result of a function, or the calls in a queue.",
+      "Members that each get their own sample: a table, a list, a factory, the result of a function, or the calls in a queue. Reads refer to a member as $key, or to a part of a tuple as $key.token.",
   }),
   ago: Schema.optionalKey(Schema.String.annotate({ message: `expected ${AGO}` })).annotateKey({
     description: "A time such as 1h: previous is the newest sample that is at least this old, not the last one.",

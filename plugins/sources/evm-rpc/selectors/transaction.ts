@@ -17,7 +17,10 @@ const MinValue = Schema.Union([
 export const TransactionSelector = Schema.Struct({
   kind: Schema.Literal("transaction").annotateKey({ description: "Selects transactions." }),
   from: Schema.optionalKey(Addresses).annotateKey({ description: "The sender: one address, several or a list." }),
-  to: Schema.optionalKey(Addresses).annotateKey({ description: "The recipient: one address, several or a list." }),
+  to: Schema.optionalKey(Addresses).annotateKey({
+    description:
+      "The recipient: one address, several or a list. With depth any, a created contract counts as the recipient.",
+  }),
   involves: Schema.optionalKey(Addresses).annotateKey({
     description: "The sender, the recipient or the created contract: one address, several or a list.",
   }),

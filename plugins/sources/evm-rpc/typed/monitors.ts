@@ -32,6 +32,12 @@ const monitorOf = (kind: Selector["kind"], options: object) => {
  * - An ABI from a JSON file gives `unknown` arguments. A signature with a comment or with nested arrays of tuples can
  *   too, so write its ABI item instead.
  *
+ * To select an anonymous event, write `anonymous` after its signature, and give an `address`. Any log of the same shape
+ * then matches, so list the contract's other events too, and test `name` in the predicate.
+ *
+ * ERC-20 and ERC-721 share `Transfer` and `Approval`. Without an `address`, the signature of one standard ignores the
+ * logs of the other, provided that the third argument of ERC-721's is named `tokenId`.
+ *
  * @example
  * ```ts
  * import { evmEvent } from "blockwatcher/plugins/evm-rpc"
@@ -129,6 +135,9 @@ export const evmBlock = <const Options extends object>(
 /**
  * Defines a monitor that samples the state of the chain at intervals, such as a balance or the result of a view
  * function. Its matches have `reads` with the types of those values.
+ *
+ * For `ago` and `window`, a monitor keeps at most 100,000 values, counted as samples times members times reads. With
+ * `each`, a member that leaves the set resolves its open alert with the reason `key_removed`.
  *
  * @example
  * ```ts

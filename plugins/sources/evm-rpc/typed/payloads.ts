@@ -13,7 +13,9 @@ type Block = {
   readonly timestamp: number | null
 }
 
+/** It is null in blocks from before 2017, whose receipts have no status. */
 type Status = "success" | "reverted"
+/** The contract that emitted the log or was called. For Uniswap's Permit2, it is the token that is approved. */
 type Token = Nullable<{ symbol: string; name: string; decimals: number }>
 
 type Transaction<Options> = Flat<
@@ -38,12 +40,22 @@ type Transaction<Options> = Flat<
     >
 >
 
+/**
+ * A call that a Safe has run, or that a timelock or governor of OpenZeppelin or Compound announces. A batch or wrapped
+ * call that cannot be unpacked is listed as one call.
+ */
 type AnnouncedCall = {
+  /** `refund` is a Safe's payment for the transaction's gas. */
   readonly via: "call" | "delegatecall" | "refund"
   readonly to: Address
   readonly value: bigint
   readonly input: Hex
+  /**
+   * For a call that is wrapped in a function such as `schedule` or `multicall`, the contract that is asked to make it.
+   * If a Safe schedules an upgrade in a timelock, the upgrade's `through` is the timelock.
+   */
   readonly through: Address | null
+  /** The token that the call transfers, approves or mints. For any other call, its fields are null. */
   readonly token: Token
 }
 
@@ -63,9 +75,18 @@ type ReadValue<Read> =
           ? bigint
           : unknown
 
-/** The values of a monitor's reads, by name. A read is null if it reverts, or if its answer does not decode. */
+/**
+ * The values of a monitor's reads, by name. A function's read is null if the call reverts, the address has no code, or
+ * the answer is above 1 MiB or does not decode. A read is also null if it refers to a field that the event lacks. A
+ * storage slot of an address without code is zero.
+ */
 type Reads<Written> = Flat<{ [Name in keyof Written]: ReadValue<Written[Name]> | null }>
 
+/**
+ * Other logs of the transaction, in the order of execution and without the selected log. A list is null if the event
+ * has no transaction, or lacks the field that the list's `address` names. In a transaction with very many matches and
+ * logs, the later matches are delivered with null lists, although the predicate and the gate have seen them.
+ */
 type Logs<Written> = Flat<{
   [Name in keyof Written]: ReadonlyArray<
     Flat<Decoded<ItemOf<Each<At<Written[Name], "event">>>> & { address: Address }>
@@ -80,7 +101,15 @@ type Details<Options> = { block: Block } & Including<Options, "token", { token: 
 /** The fields that say how and where in its transaction a call happened. Only `depth: "any"` adds them. */
 type CallSiteFields<Options> = Options extends { readonly depth: "any" }
   ? {
+      /**
+       * `transaction` is the top-level call. A creation by a contract has no `to`, and an empty `input`. A
+       * self-destruct or a call of a precompiled contract is selected only if it transfers value.
+       */
       via: "transaction" | "call" | "staticcall" | "delegatecall" | "callcode" | "create" | "selfdestruct"
+      /**
+       * The position in the call tree: `[0, 2]` is the third call made by the first inner call. Nodes number calls
+       * differently, so use it only for display.
+       */
       path: ReadonlyArray<number>
     }
   : unknown
@@ -94,7 +123,16 @@ export type EvmEvent<Options> = Flat<
     /** The log's transaction. It can be null, because some chains have logs that belong to none. */
     transaction: Transaction<Options> | null
   } & Details<Options> &
-    Including<Options, "calls", { calls: ReadonlyArray<AnnouncedCall> | null; unqueued: boolean | null }>
+    Including<
+      Options,
+      "calls",
+      {
+        /** Null if they cannot be determined. For a Safe, the transaction must prove which calls ran. */
+        calls: ReadonlyArray<AnnouncedCall> | null
+        /** True if a Safe with several signers has run a transaction that was never seen in its polled queue. */
+        unqueued: boolean | null
+      }
+    >
 >
 
 /** The event of an `evmCall` monitor: a call, with `args` decoded and typed by the monitor's signature or ABI. */
@@ -123,7 +161,17 @@ export type EvmTransaction<Options = {}> = Flat<
     Details<Options>
 >
 
-/** The event of an `evmNativeTransfer` monitor: a payment in the chain's native token. `value` is in wei. */
+/**
+ * The event of an `evmNativeTransfer` monitor: a payment in the chain's native token. `value` is in wei.
+ *
+ * These are not payments:
+ * - anything inside a reverted call;
+ * - a transfer of 0, or from an address to itself;
+ * - the value that a trace shows for a `DELEGATECALL` or `CALLCODE`;
+ * - fees, their refunds and block rewards;
+ * - native tokens that a rollup mints or burns, or that Arbitrum holds in escrow for a retryable ticket;
+ * - validator withdrawals on Gnosis, which are paid in GNO.
+ */
 export type EvmNativeTransfer<Options = {}> = Flat<
   {
     kind: "native_transfer"
@@ -179,16 +227,45 @@ type Having<Written, Key extends string> = {
 
 type Unless<Names, Fields> = [Names] extends [never] ? unknown : Fields
 
+type Highest = {
+  /**
+   * The highest value in the window. Transfers to trusted addresses lower it: if a wallet of 100 ETH sends 90 to one,
+   * it is 10 ETH, so a theft of 5 is a fall of 50%.
+   */
+  value: bigint
+  /** How far the read is now below `value`, not counting transfers to trusted addresses. */
+  fall: bigint
+  /** The amount that was sent to trusted addresses since the highest value. */
+  trusted: bigint
+  /** True if the nodes could not show whether some funds went to a trusted address. Those funds count toward `fall`. */
+  unchecked: boolean
+  /** The block of the last sample that had the highest value. */
+  block: Block
+}
+
 type Window<Written> = {
-  highest: PerInteger<
-    Reads<Written>,
-    { value: bigint; fall: bigint; trusted: bigint; unchecked: boolean; block: Block }
-  >
+  /** For each integer that is read, its highest value in the window. It is null while the read is null. */
+  highest: PerInteger<Reads<Written>, Highest>
+  /** For each integer that is read, its lowest value in the window. `rise` is how much higher it is now. */
   lowest: PerInteger<Reads<Written>, { value: bigint; rise: bigint; block: Block }>
+  /**
+   * Set only in the monitors of a watch, if funds moved to another of its wallets, which then sent them on. `to` is
+   * that second wallet, and `value` is the amount that it sent on.
+   */
   forwarded: Flat<{ to: Address; value: bigint }> | null
-} & Unless<Having<Written, "trusted">, { trusted: Flat<Record<Having<Written, "trusted">, bigint>> | null }>
+} & Unless<
+  Having<Written, "trusted">,
+  {
+    /** For each read, the amount that was sent to its trusted addresses since the last sample. */
+    trusted: Flat<Record<Having<Written, "trusted">, bigint>> | null
+  }
+>
 
 type Peaks<Written, Values = Reads<Written>> = {
+  /**
+   * For each read of a single integer, the values within `long_window` that are above the current one. An edit of the
+   * read's `trusted` discards the peaks that are older than `window`.
+   */
   peaks:
     | {
         readonly [
@@ -203,21 +280,56 @@ type Peaks<Written, Values = Reads<Written>> = {
 }
 
 type Announcement = {
+  /**
+   * The newest of the events that was logged between the two samples. Null if there was none, or if the logs could not
+   * be fetched.
+   */
   readonly name: string | null
+  /**
+   * Whether the event has the new value among its arguments. For an array, each added or removed item must be in an
+   * event.
+   */
   readonly complete: boolean
 }
 
 type Announced<Names extends PropertyKey> = Unless<
   Names,
-  { announced: Flat<Record<Names, Flat<Announcement & { previous: Announcement }>>> }
+  {
+    /** For each read with `announced_by`, whether its change was logged. `previous` describes the change before. */
+    announced: Flat<Record<Names, Flat<Announcement & { previous: Announcement }>>>
+  }
 >
 
 type Cause = {
+  /**
+   * The transaction that changed a read since the last sample. If `certain` is false, it is only the likeliest. If
+   * several reads changed, it explains one of them. Reads with `network`, `blocks_ago` or `plugin` are not searched.
+   */
   transaction: Flat<{ hash: Hex; from: Address | null; to: Address | null; certain: boolean }> | null
+  /**
+   * The largest amount that one transaction sent to one untrusted recipient. It is set only if transfers explain most
+   * of a fall in a balance, or of a rise in a token's supply. `read` is the name of the read that changed.
+   */
   outflow: Flat<{ read: string; to: Address; value: bigint }> | null
+  /**
+   * What the holder got back in the same transaction, as in a swap, with at most three tokens besides the native one.
+   * `verified` is true for the native token, and for well-known tokens such as USDC.
+   */
   returned: ReadonlyArray<
     Flat<{ token: Address | null; value: bigint; symbol: string | null; decimals: number | null; verified: boolean }>
   > | null
+}
+
+type Minted = {
+  /** What the token has logged since the last sample. Null if the logs could not be fetched, or were not needed. */
+  minted: Flat<{
+    /** The sum of the transfers from the zero address. */
+    transfers: bigint
+    /** The sum of USDT's `Issue` events, except those whose transaction also has a transfer from the zero address. */
+    issues: bigint
+    /** The sum of the transfers to the zero address that lower the supply, and of USDT's `Redeem` events. */
+    burns: bigint
+  }> | null
 }
 
 /** The type of a value as a member's key: an array or a tuple becomes text. */
@@ -242,6 +354,13 @@ export type EvmState<Options, Written = At<Options, "reads">> = Flat<
   {
     kind: "state"
     reads: Reads<Written>
+    /**
+     * The sample before, or with `ago` the newest that is old enough. A read that you have just added or changed is
+     * null in it.
+     *
+     * A null between two values hides no change: if a read gives 98, reverts, and then gives 49, `previous` holds 98.
+     * Only if the selector uses `announced_by` does it hold the null.
+     */
     previous: Flat<{ reads: Reads<Written>; block: Block }> | null
     block: Block
   } & (Options extends { readonly each: infer Members } ? { key: Key<Members> } : unknown) &
@@ -249,5 +368,5 @@ export type EvmState<Options, Written = At<Options, "reads">> = Flat<
     (Options extends { readonly long_window: string } ? Peaks<Written> : unknown) &
     Announced<Having<Written, "announced_by">> &
     Including<Options, "transaction", Cause> &
-    Including<Options, "minted", { minted: Flat<{ transfers: bigint; issues: bigint; burns: bigint }> | null }>
+    Including<Options, "minted", Minted>
 >

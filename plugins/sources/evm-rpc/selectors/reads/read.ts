@@ -26,7 +26,10 @@ import { type Decode, exactFit, outputDecoder, slotDecoder } from "./values.ts"
  */
 const WrittenRead = Schema.Struct({
   address: Schema.optionalKey(Schema.String).annotateKey({ description: "The contract to call." }),
-  function: Schema.optionalKey(Signature).annotateKey({ description: "The signature of the function to call." }),
+  function: Schema.optionalKey(Signature).annotateKey({
+    description:
+      "The signature of the function to call. Without view or pure it costs a call of its own, so omit those only if the result depends on the caller.",
+  }),
   plugin: Schema.optionalKey(Schema.String).annotateKey({
     description: "The name of your own function, which a plugin defines with evmFunction.",
   }),
@@ -35,7 +38,10 @@ const WrittenRead = Schema.Struct({
   code: Schema.optionalKey(Schema.String).annotateKey({
     description: "The address whose code is measured, in bytes. A plain account has 0, or 23 under EIP-7702.",
   }),
-  nonce: Schema.optionalKey(Schema.String).annotateKey({ description: "The address whose nonce is read." }),
+  nonce: Schema.optionalKey(Schema.String).annotateKey({
+    description:
+      "The address whose nonce is read. A contract's nonce starts at 1, and counts the contracts that it creates.",
+  }),
   delegate: Schema.optionalKey(Schema.String).annotateKey({
     description: "The account whose EIP-7702 delegate is read. Without one, it is the zero address.",
   }),
@@ -44,7 +50,8 @@ const WrittenRead = Schema.Struct({
     description: "The storage slot.",
   }),
   type: Schema.optionalKey(Schema.String).annotateKey({
-    description: "The type of the slot's value; bytes32 by default.",
+    description:
+      "The type of the slot's value; bytes32 by default. A shorter type, such as address, takes the low bytes.",
   }),
   blocks_ago: Schema.optionalKey(Schema.Finite).annotateKey({ description: "Reads this many blocks earlier." }),
   network: Schema.optionalKey(Schema.String).annotateKey({
