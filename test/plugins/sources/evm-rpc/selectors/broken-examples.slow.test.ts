@@ -1,4 +1,4 @@
-/** Breaks one thing at a time in each example of docs/reference/{selectors,state}.md, on a real node with the contracts that they name. */
+/** Breaks one thing at a time in each EVM example of docs/reference/{selectors,state}.md and examples/monitors, on a real node with the contracts that they name. */
 import { assert, it } from "@effect/vitest"
 import { Effect, Result } from "effect"
 import { type Address, encodeFunctionData, type Hex, pad, parseAbi } from "viem"
@@ -65,9 +65,10 @@ interface Example {
 
 /** The blocks that show a selector or a monitor. Those that show an event have a `block`. */
 const examples = codeBlocks("json", "yaml")
-  .filter(({ place }) => /^docs\/reference\/(selectors|state)\.md/.test(place))
+  .filter(({ place }) => /^(docs\/reference\/(selectors|state)\.md|examples\/monitors\/)/.test(place))
   .map(({ place, code }) => ({ place, json: parse(code) }))
   .filter(({ json }) => json.block === undefined)
+  .filter(({ json }) => (json.selector ?? json).kind !== undefined && json.network !== "mainnet-pool")
   .map(({ place, json }) => {
     const { selector = json, predicate } = json
     // The test's chain is shorter.

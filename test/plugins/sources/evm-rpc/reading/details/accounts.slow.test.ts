@@ -26,7 +26,7 @@ import { inRealTime, live } from "../../live.ts"
 import { countingChain } from "../../sampling/watch.ts"
 import { monitor, watch } from "./watch.ts"
 
-/** The addresses in docs/reference/state.md. */
+/** The addresses in examples/monitors. */
 const [WALLET, OWNED] = ["33", "12"].map((digits) => `0x${digits.repeat(20)}`) as [Address, Address]
 
 const STRANGER = getAddress(addressOf(0xabc123))

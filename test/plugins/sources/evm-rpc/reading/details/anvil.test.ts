@@ -8,7 +8,7 @@ import contracts from "../../../../../support/contracts/State.json" with { type:
 import { monitor, watch } from "./watch.ts"
 import { inRealTime } from "../../live.ts"
 
-/** The addresses in docs/reference/state.md. */
+/** The addresses in docs/reference/state.md and examples/monitors. */
 const [VAULT, PROXY, WALLET, FEED, PAIR, UNUSUAL] = [..."123456"].map((digit) => `0x${digit.repeat(40)}`) as [
   Address,
   Address,
