@@ -72,7 +72,7 @@ const examples = codeBlocks("json", "yaml")
   .map(({ place, json }) => {
     const { selector = json, predicate } = json
     // The test's chain is shorter.
-    delete selector.address?.factory?.start
+    if (selector.address?.factory !== undefined) selector.address.factory.start = 1
     return { place, selector, ...(predicate && { predicate }) }
   })
 
