@@ -20,6 +20,8 @@ export type BitcoinRpcSelector = Input<typeof Selector.Encoded>
  * Watches the payments and blocks of Bitcoin, Litecoin or Dogecoin over the JSON-RPC of their nodes. The code that
  * reads them is loaded when a network first uses it.
  *
+ * The chain `bitcoin-signet` accepts any signet. For a custom one, set the network's `explorer`.
+ *
  * @example
  * ```ts
  * import { Config } from "effect"

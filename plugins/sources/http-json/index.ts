@@ -22,7 +22,8 @@ export type HttpJsonSelector = Input<typeof Selector.Encoded>
  * IDs, and a field with the path `""` reads the value itself.
  *
  * The source follows no redirects, and reads a next page only at the origin of `url`. If a service alternates between
- * fresh and stale data, each switch is reported as a change.
+ * fresh and stale data, each switch is reported as a change. With `items: ""` and no `id`, the members of an
+ * error object that comes with status 200 count as elements too.
  *
  * @example
  * ```ts

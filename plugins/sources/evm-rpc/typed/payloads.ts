@@ -185,7 +185,10 @@ export type EvmNativeTransfer<Options = {}> = Flat<
   } & Details<Options>
 >
 
-/** The event of an `evmBlock` monitor. */
+/**
+ * The event of an `evmBlock` monitor. On a chain that executes a block after accepting it, such as Avalanche,
+ * `gas_used` and `base_fee_per_gas` are upper bounds.
+ */
 export interface EvmBlock {
   readonly kind: "block"
   readonly block: Flat<
