@@ -60,7 +60,8 @@ const literal = (node: ValueNode, variables: Readonly<Record<string, unknown>> |
 
 builder.scalarType("JSON", {
   description:
-    "Any JSON value. If a key is no GraphQL name, such as `X-Api-Key` or an address, pass the value as a variable.",
+    "Any JSON value. If a key is no GraphQL name, such as `X-Api-Key` or an address, pass the value as a variable. " +
+    "Write integers of 2^53 or more as strings.",
   serialize: (value) => value,
   parseValue: (value) => value as Json,
   parseLiteral: (node, variables) => literal(node, variables),

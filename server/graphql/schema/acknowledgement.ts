@@ -62,7 +62,9 @@ const UnacknowledgedType = builder.objectRef<Unacknowledged>("Unacknowledged").i
 builder.queryField("unacknowledged", (t) =>
   t.field({
     type: UnacknowledgedType,
-    description: "The critical matches that nobody has acknowledged, by monitor. It is cheap enough to poll.",
+    description:
+      "The critical matches that nobody has acknowledged, by monitor. It is cheap enough to poll. When old " +
+      "matches are pruned, each monitor's 100 oldest and 100 newest of these are kept.",
     args: { first: t.arg.int({ required: false, defaultValue: 50, description: "How many monitors, 1 to 1000." }) },
     resolve: (_, { first }, context) => {
       const size = pageSize(first)
@@ -79,9 +81,15 @@ mutation("acknowledge", {
   type: "Int",
   description:
     "Records that the caller has seen one match, or all that a filter selects. Returns how many had not been " +
-    "acknowledged before; the others keep their acknowledgement. It changes no alert or delivery.",
+    "acknowledged before; the others keep their acknowledgement. It changes no alert or delivery. Acknowledging the " +
+    "match that fired an alert covers its reminders and its resolution, but not its updates. A match that is retracted and " +
+    "found again must be acknowledged again.",
   args: {
-    match: arg.id({ required: false, description: "The id of one match, in place of a filter." }),
+    match: arg.id({
+      required: false,
+      description:
+        "The id of one match, in place of a filter. It also finds the pruned match of an alert that is still open.",
+    }),
     comment: arg.string({ required: false, description: "A note for others, of up to 1000 characters." }),
     ...filterArgs(),
     upTo: arg.string({

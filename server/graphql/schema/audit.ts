@@ -85,7 +85,9 @@ const AuditConnectionType = builder.objectRef<AuditPage>("AuditConnection").impl
 builder.queryField("auditLog", (t) =>
   t.field({
     type: AuditConnectionType,
-    description: "The newest entries of the audit log, of all servers.",
+    description:
+      "The newest entries of the audit log, of all servers. Every mutation gets one, even if it is refused, and none runs " +
+      "unless its entry can be written. Requests without a valid token, or with the scope subscribe, get none.",
     extensions: needs("admin"),
     args: {
       last: t.arg.int({ required: false, defaultValue: 50, description: "1 to 1000. A page ends early at 8 MB." }),

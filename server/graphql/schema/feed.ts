@@ -152,14 +152,16 @@ builder.subscriptionFields((t) => {
     severity: t.arg({
       type: [SeverityType],
       required: false,
-      description: "Only items of matches with one of these severities.",
+      description:
+        "Only items of matches with one of these severities. A match keeps its severity, so you also get its retraction.",
     }),
     after: t.arg.string({ required: false, description: AFTER }),
   }
   return {
     matches: t.field({
       type: MatchEmittedType,
-      description: "Each match, as it is found.",
+      description:
+        "Each match, as it is found. It reports no retractions, so use `feed` to keep a copy of the matches.",
       args: filter,
       subscribe: (_, args, context) =>
         subscribeToFeed(context, Effect.map(openFeed(context, args, ["MatchEmitted"]), Stream.filter(isMatchEmitted))),

@@ -14,7 +14,8 @@ export const filterArgs = () => ({
     required: false,
     description:
       "Only matches with this whole value anywhere in their event: a transaction's hash, an address, or an " +
-      "explorer's link to one. Hex and bech32 may be in any case. A blank text selects all.",
+      "explorer's link to one. Hex and bech32 may be in any case. A blank text selects all. It is faster with " +
+      "`network`, `monitor` or `since`.",
   }),
   since: arg({ type: "DateTime", required: false, description: "Only matches whose `time` is this or later." }),
   until: arg({ type: "DateTime", required: false, description: "Only matches whose `time` is before this." }),

@@ -123,7 +123,9 @@ builder.queryFields((t) => {
       description:
         "The matches that are still in the feed, oldest first. With `first`, they are ordered by network, and later " +
         "pages leave out what was found after the first page was read. With `last`, networks are merged by event time, " +
-        "and a match that was found late or held by a gate comes where it was stored.",
+        "and a match that was found late or held by a gate comes where it was stored. A page of large events holds " +
+        "fewer than you asked for. To continue with live matches, pass the newest page's `endCursor` to a subscription " +
+        "as `after`, even if that page is empty.",
       args: {
         ...page,
         last: t.arg.int({ required: false, description: "Reads the newest 1 to 1000 matches. It overrides `first`." }),

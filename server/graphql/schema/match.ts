@@ -34,7 +34,7 @@ const AlertType = builder.objectRef<Alert>("Alert").implement({
     }),
     id: t.exposeID("id", {
       description:
-        "The same as `firingMatchId`. A firing and its resolution share it, so turn off merging for this type in a normalising cache, as with `keyFields: false` in Apollo.",
+        "The same as `firingMatchId`. A firing and its resolution share it, so turn off merging for this type in a normalising cache, as with `keyFields: false` in Apollo. Relay also merges across types, so give it a `getDataID` that adds the type's name.",
     }),
     firingMatchId: t.exposeID("id", { description: "The id of the firing match. Sinks get it as `alert.id`." }),
     reminder: t.exposeInt("reminder", {

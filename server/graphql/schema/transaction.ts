@@ -96,13 +96,16 @@ const TransactionType = builder.objectRef<TransactionReport>("Transaction").impl
     calls: t.expose("calls", { type: [CallType], description: "None for a plain payment, and several for a batch." }),
     revertReason: t.exposeString("revertReason", { nullable: true, description: "Why it reverted." }),
     failures: t.exposeStringList("failures", {
-      description: "What failed inside it although it succeeded, such as a Safe's payment. `notes` begin with these.",
+      description:
+        "What failed inside it although it succeeded, such as a Safe's payment. `notes` begin with these. It has only the failures " +
+        "that a Safe, a Gnosis multisig, ERC-4337 or OpenZeppelin's forwarder logs.",
     }),
     fee: t.expose("fee", { type: AmountType, nullable: true, description: "What it cost." }),
     changes: t.expose("changes", {
       type: [ChangeType],
       description:
-        "Who gained and lost what, without the fee. At most 500, with verified tokens, named addresses and large amounts first.",
+        "Who gained and lost what, without the fee. At most 500, with verified tokens, named addresses and large amounts first. " +
+        "On EVM chains, a change without a transfer, such as a rebase or a rollup's native mint, is missing.",
     }),
     gaps: t.exposeStringList("gaps", { description: "Why `changes` may be incomplete, as when no node traces." }),
     notes: t.exposeStringList("notes", { description: "What else to know, such as why it is in no block." }),
