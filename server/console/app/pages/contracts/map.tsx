@@ -199,6 +199,13 @@ const ControlMap = ({ contracts }: { readonly contracts: Contracts }) => {
           ]}
         />
       )}
+      {found.length > 0 && (
+        <p className="hint">
+          A controller that was not found may be able to act sooner. The map does not know what a role allows, and its
+          delays leave out voting periods and those of an AccessManager. A holder that was not inspected may be a single
+          private key.
+        </p>
+      )}
     </div>
   )
 }

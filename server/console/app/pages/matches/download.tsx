@@ -42,6 +42,10 @@ const DownloadDialog = ({ selection, onClose }: { readonly selection: Selection;
         <strong>An event's amounts are in the smallest unit</strong>, so 1 USDC is 1000000. The message and the column{" "}
         <code>amount</code> have whole units. Times are in UTC.
       </p>
+      <p>
+        Before you add up amounts, remove the rows that are <code>retracted</code> or whose <code>event.status</code> is{" "}
+        <code>reverted</code>. Group by <code>asset_address</code>, because any token can claim a symbol.
+      </p>
       <p className="muted">
         CSV is for spreadsheets: an apostrophe keeps long amounts exact, and text from becoming a formula. JSON has
         every value unchanged.
