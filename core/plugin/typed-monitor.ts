@@ -10,7 +10,15 @@ import type { SourcePlugin } from "./contract/source.ts"
 
 type Written = Omit<typeof MonitorDefinition.Encoded, "severity"> & { readonly severity?: Severity | null | undefined }
 
-/** An ordinary definition of a monitor, whose events have the type `Payload`. */
+/**
+ * An ordinary definition of a monitor, whose events have the type `Payload`. A copy such as `{ ...monitor, sinks }` keeps
+ * that type, so do not change the selector or the gate in a copy.
+ *
+ * Matches that were stored before an edit of the monitor may not fit its new type. An action then parks the delivery, a
+ * function sink makes a dead letter, and the feed fails with `UnreadableMatch`. To let an action handle both, give it a
+ * `Match.of` whose schema accepts old and new matches. Adding `include`, `reads` or `logs` is safe, because the new fields
+ * are null in older matches. The exception is a read's `announced_by`, which adds a required field.
+ */
 export interface TypedMonitor<Payload = unknown, Id extends string = string> extends Written {
   readonly id: Id
   /** Exists only for the compiler. */

@@ -11,7 +11,13 @@ import { readTokenConfig, type TokenConfig } from "../access/tokens.ts"
 import type { Services } from "../graphql/services.ts"
 import { makeHandlers } from "./handlers.ts"
 
-/** The options of `GraphqlServer.routes` and `GraphqlServer.handlers`. */
+/**
+ * The options of `GraphqlServer.routes` and `GraphqlServer.handlers`. A mounted API always requires credentials, even for
+ * health checks.
+ *
+ * If you put HTTP Basic authentication in front of it, forward the `authorization` header. The console then sends its token
+ * in `blockwatcher-authorization`, so keep that header out of your logs.
+ */
 export interface MountOptions extends Omit<AccessOptions, "token"> {
   /** The whole path on the server, such as `/ops/bw`. The console is there, and the API at `/graphql` below it. */
   readonly path: string
@@ -30,6 +36,7 @@ export interface GraphqlHandlers {
   readonly handle: (request: IncomingMessage, response: ServerResponse, next?: () => void) => void
   /**
    * A listener for the server's event `upgrade`. It takes the API's WebSockets, and returns whether it took this one.
+   * A WebSocket server of your own must ignore the API's path, for example with the option `noServer` of `ws`.
    *
    * @example
    * ```ts

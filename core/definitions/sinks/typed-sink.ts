@@ -62,6 +62,12 @@ const readerOf = <A>(on: ReadonlyArray<MatchOf<A>>) => {
  * typed monitors in `on`, and their retractions after a reorg. A delivery is retried if it fails, and can arrive more
  * than once, so make it idempotent, or use an `Action` for writes that must happen exactly once.
  *
+ * The runtime cannot cancel a promise, so a call that has timed out may still run during its retry or its retraction. To
+ * stop it, pass `hookSignal()` to your HTTP or database client.
+ *
+ * For a monitor from a seed file or a watch, put a plain `{ id, deliver }` in `resources.sinks` instead, and name that sink
+ * in the monitor or in a route. `deliver` then gets the events as untyped JSON.
+ *
  * Throws `DefinitionInvalid` if `on` or `deliver` is missing.
  *
  * @example

@@ -1,6 +1,9 @@
 /** The limits of retention, concurrency and shutdown. */
 export interface EngineSettings {
-  /** How many primaries (blocks) before the checkpoint the journal covers. Default: 1,024. */
+  /**
+   * How many primaries (blocks) before the checkpoint the journal covers, unless the network or its plugin sets a depth.
+   * Default: 1,024.
+   */
   readonly journalDepth: number
   /** The minimum number of feed items kept per network. Default: 100,000. */
   readonly feedRetention: number

@@ -23,6 +23,10 @@ export interface DeleteCommands {
   readonly deleteSilence: (id: string) => Delete
   /** Deletes a watch and its derived monitors. What they have matched is still delivered. */
   readonly deleteWatch: (id: string) => Delete
+  /**
+   * Also deletes the network's items from the feed, and tells no reader. So wait until its last block is finalized, and
+   * your readers have all its items.
+   */
   readonly deleteNetwork: (id: string, options?: { readonly discard?: boolean }) => Delete
   readonly deleteMonitor: (id: string, options?: { readonly discard?: boolean }) => Delete
   readonly deleteSink: (id: string, options?: { readonly discard?: boolean }) => Delete

@@ -54,7 +54,8 @@ type Put<Input, View> = {
 type Update<Input, View> = {
   /**
    * Changes the given keys of the resource with this `id`, and then puts it. An omitted key stays, null resets it,
-   * objects merge, and lists are replaced.
+   * objects merge, and lists are replaced. Concurrent updates of different keys never undo each other, even on different
+   * servers.
    */
   (input: Patch<Input>, options?: PutOptions): PutEffect<View, NotFound>
   (input: unknown, options?: PutOptions): PutEffect<View, NotFound>

@@ -4,7 +4,7 @@ import { Context, Effect } from "effect"
 
 /**
  * The absolute path of the directory whose files script sinks may run; null disables script sinks. The host provides
- * it, so that a config cannot run any other program.
+ * it, so that a config cannot run any other program, as in `Layer.succeed(ScriptsDirectory, "/srv/scripts")`.
  */
 export const ScriptsDirectory = Context.Reference<string | null>("blockwatcher/ScriptsDirectory", {
   defaultValue: () => null,
