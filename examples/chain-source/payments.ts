@@ -10,7 +10,16 @@ import {
 } from "blockwatcher/plugin"
 import * as Rpc from "blockwatcher/plugin/json-rpc"
 
-/* A source for a made-up chain of payments that can reorganise. docs/reference/source-interface.md explains it. */
+/*
+ * A source for a made-up chain of payments that has reorgs, written with the full interface.
+ *
+ * A *cursor* is a place in the chain: a block's number (`primary`), and a place within that block (`secondary`). An
+ * *interest* is the selector of one monitor. An *anchor* is the stored hash of a block, which we compare with the chain to
+ * detect a reorg.
+ *
+ * It waits for no confirmations, and trusts whichever node responds. Before you use such a source for real money, make it
+ * wait for confirmations. Also call `run.polled` after each poll, so that blockwatcher can tell when it falls behind.
+ */
 
 const Block = Schema.Struct({
   height: Schema.Int,

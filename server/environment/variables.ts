@@ -51,7 +51,7 @@ export const VARIABLES = {
   PLUGINS_RELOAD: {
     meaning: "Whether changes in that directory take effect without a restart.",
     byDefault: "true",
-    page: "guides/plugins.md#change-plugins-while-running",
+    page: "reference/plugins.md#reloading",
   },
   SCRIPTS_DIR: { meaning: "The only directory whose files script sinks may run.", page: "reference/sinks.md#script" },
   JOURNAL_DEPTH: {

@@ -17,6 +17,7 @@ import { placeToken } from "./support/token.ts"
 
 const PAGE = "docs/guides/plugins.md"
 const { command, shown } = pageBlocks(PAGE)
+const reference = pageBlocks("docs/reference/plugins.md")
 const SINK = "my-plugins/tickets/index.ts"
 
 const PRICE = respond(200, { body: JSON.stringify({ usd: 3000, decimals: 18 }) })
@@ -66,15 +67,15 @@ it.live("the guide to sinks and functions works as printed", () =>
     prices.always(respond(404))
     yield* payAlice
     yield* untilPrinted(server, "kept as a dead letter")
-    yield* untilStatusShows(project, shown("returned 404"))
+    yield* untilStatusShows(project, reference.shown("returned 404"))
     prices.always(PRICE)
-    yield* project.run(command("replay"))
+    yield* project.run(reference.command("replay"))
     yield* desk.waitUntil((requests) => requests.length === 4)
     assert.include(desk.requests[3]!.body.toString(), '"reads":{"usd":"1200000"}')
 
     yield* saveSink(`${sink}const = 1\n`)
     yield* untilPrinted(server, "was not loaded")
     yield* saveSink(sink)
-    yield* untilShown(server, shown("was replaced"))
+    yield* untilShown(server, reference.shown("was replaced"))
   }),
 )

@@ -54,6 +54,9 @@ export interface SinkConformance<R = never, Given = Egress | Secrets> {
  * failures, receipts and the optional hooks. A sink must also cope with another plugin's receipt, which it gets if a
  * user changes its `module`.
  *
+ * The checks really send made-up matches, with your real secrets, so point the sink at a mock receiver. They need a real
+ * clock.
+ *
  * @example
  * ```ts
  * import { test } from "node:test"

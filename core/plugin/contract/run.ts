@@ -103,7 +103,7 @@ export interface Resume {
 
 /** What a running source is given. */
 export interface SourceRun<Selector> {
-  /** Where the run resumes. It must emit everything after `resume.cursor`. */
+  /** Where the run resumes. It must emit everything after `resume.cursor`, which can be in the middle of a block. */
   readonly resume: Resume
   /** The current interests. Read them again for each batch that you fetch. */
   readonly interests: Effect.Effect<InterestSet<Selector>>
@@ -169,7 +169,10 @@ export interface SourceRun<Selector> {
   readonly offerRewind?: (to: Cursor) => Effect.Effect<string>
 }
 
-/** How a run ended without an error: the stream is complete, or everything after `from` is orphaned. */
+/**
+ * How a run ended without an error: the stream is complete, or everything after `from` is orphaned. The runtime then
+ * retracts the matches after `from`, and calls `run` again from there.
+ */
 export type SourceOutcome =
   | { readonly _tag: "Completed" }
   | { readonly _tag: "Invalidated"; readonly from: Cursor; readonly cause: string }

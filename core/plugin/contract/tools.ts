@@ -21,7 +21,7 @@ export interface PluginTools {
    * 5 MB.
    */
   readonly fetch: (input: string | URL | Request, init?: RequestInit) => Promise<Response>
-  /** Registers what releases a resource when the sink or source is closed. */
+  /** Registers what releases a resource when the sink or source is closed. All these functions have 10 s together. */
   readonly onClose: (release: () => unknown) => void
 }
 

@@ -182,7 +182,13 @@ export const plainLines = (card: Card, escape: (text: string) => string = defang
   escape(footerOf(card)),
 ]
 
-/** A whole card without markup, in at most `maxLength` UTF-16 units. */
+/**
+ * A whole card without markup, in at most `maxLength` UTF-16 units. A card's text can come from the chain, so an attacker may
+ * control it, and by default its links and mentions are broken up.
+ *
+ * If your service renders Markdown or HTML, pass `escape`. It replaces the default, so call both, as in
+ * `(text) => escapeHtml(defanged(text))`.
+ */
 export const plainText = (card: Card, maxLength: number, escape: (text: string) => string = defanged): string => {
   const format = (shown: Card) => [escape(headingOf(shown)), ...plainLines(shown, escape)].join("\n")
   return shorten(

@@ -22,7 +22,7 @@ type Whole = number | bigint | string
 export interface Page {
   /**
    * A whole number from 0 to 2^53 − 1, which rises from page to page. Gaps are allowed, except with forks. Without
-   * `corrections`, pages may share a position.
+   * `corrections`, pages may share a position. If your offsets have two parts, combine them, as in `day * 1e6 + line`.
    */
   readonly position: Whole
   /** When it happened: a Date, ms since 1970, or an ISO 8601 text with its time zone. */
@@ -34,7 +34,8 @@ export interface Page {
   readonly events: ReadonlyArray<unknown>
   /**
    * For pages that share a position: a whole number that rises among them, such as a row's id. The ids of their matches
-   * then stay the same when one of the pages is deleted.
+   * then stay the same when one of the pages is deleted. Without it, events are identified by counting, so after a deletion a
+   * recheck can repeat or miss one.
    */
   readonly index?: Whole
   /** Required with `corrections`: anything that changes whenever the events do, such as a revision or a block's hash. */
@@ -48,11 +49,13 @@ export interface EventReader<R = never> {
   /**
    * Returns the next pages after a position, oldest first, within 30 s. It may return fewer or more than `limit`, but an
    * empty array means that there are none, at any later position. Throw if the server has deleted pages after the position.
+   * If there is a `latest`, it is only asked for positions below that.
    */
   readonly after: (position: number, limit: number) => HookResult<ReadonlyArray<Page>, unknown, R>
   /**
    * Returns the newest position that can gain no more events, or null while the stream is empty. Later pages wait. By
-   * default, it is the position of the last page.
+   * default, it is the position of the last page. The network then cannot tell how far it is behind, and with `start: latest`
+   * it reads the whole stream once to find its end.
    *
    * The network moves on to this position and does not come back. So if positions are seconds, return a second that is over,
    * and not the current one. Read it from the same server as `after`: the events that a lagging replica does not have yet

@@ -53,7 +53,10 @@ export interface ConnectedNodes extends Nodes {
 const overriding = <A extends object, B extends object>(base: A, over: B): Omit<A, keyof B> & B =>
   Object.setPrototypeOf(over, base)
 
-/** Makes the nodes of a config. Nothing is sent yet. */
+/**
+ * Makes the nodes of a config that has `nodeFields`, with batched requests, rate limits and failover. Nothing is sent yet, so
+ * call it in `make`. Validate each response inside the callback of `nodes.use`, so that a bad one makes it try the next node.
+ */
 export const connectNodes = (config: NodeConfig, dialect: Dialect, chain: WrittenChainCheck) => {
   const checked = {
     classify: (error) => immediate("classify", dialect.classify(error)),

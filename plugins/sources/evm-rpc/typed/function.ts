@@ -18,6 +18,9 @@ export interface EvmFunctionTools<SecretName extends string = never> extends Ext
    * that block, and later logs and transactions are not found. Without `fromBlock`, logs are those of the block. A hash
    * that no node knows counts as a failure of the nodes. Sending fails, and CCIP-Read stays a revert. Calls that start
    * together share a request, and count towards `requests_per_second`.
+   *
+   * A revert throws viem's usual error, but your code never sees the failure of a node, so a `catch` cannot turn an outage
+   * into a wrong value. `multicall` works even if the chain has no multicall contract.
    */
   readonly client: PublicClient
   /** As in viem. `timestamp` is in seconds. */
@@ -47,13 +50,17 @@ export interface EvmFunctionDefinition<Signature extends string, SecretName exte
   readonly signature: Signature
   /**
    * References such as `env:PRICE_KEY`. `run` gets their values under the same names. A new monitor is refused if one
-   * is missing.
+   * is missing. They are masked in what `run` throws or returns, but not in your own log lines.
    */
   readonly secrets?: Readonly<Record<SecretName, string>>
   /**
    * Computes the result. It gets the arguments as viem decodes them. It does not run, and the read is null, if an
    * argument names a field that the event lacks. An integer in its result must be a `bigint` or a safe whole number
-   * that fits its type.
+   * that fits its type. Returning null is a failure, so if there may be no value, add a `bool` result that says so.
+   *
+   * It can run more than once for an event, so it must have no side effects. It is skipped for an event that the rest of the
+   * predicate rules out, unless the monitor has an `edge` gate, or an `absence` gate with `opens`. After an event has become
+   * a dead letter, later ones get only one attempt each, until the function works again.
    */
   readonly run: (
     args: ArgumentsOf<ItemOf<Signature>>,
@@ -69,6 +76,9 @@ export interface EvmFunction<Signature extends string = string, R = never> exten
 /**
  * Defines a plugin that computes a value in TypeScript, which monitors use in `reads` as if it were a contract's
  * function. List it in the option `plugins`, or make it the default export of a file in the plugins directory.
+ *
+ * In a typed monitor, pass the plugin itself, because its name tells TypeScript nothing about the type of the result. If the
+ * read is `optional`, a failure of the function makes its value null, and the monitor shows a warning.
  *
  * @example
  * ```ts

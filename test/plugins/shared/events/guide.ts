@@ -1,24 +1,15 @@
-/* Runs the sources of the plugin reference, loaded as printed from a folder without packages. */
+/* Runs the examples of `EventsPlugin`, loaded from a folder without packages. */
 import { Effect } from "effect"
 import type { EgressPolicy } from "../../../../core/index.ts"
-import { codeBlocks } from "../../../support/code-blocks.ts"
 import { temporaryFolder, writeFiles } from "../../../support/process.ts"
 import { networkNow, startRuntime } from "../../../support/runtime.ts"
 import { waitFor } from "../../../support/wait.ts"
 import { Ledger } from "./harness.ts"
 
-const PAGES = ["docs/reference/plugins.md", "docs/reference/outbox.md"]
-
-/** The reference's code block that begins with a text. */
-export const printed = (language: string, beginning: string): string =>
-  codeBlocks(language).find(
-    ({ place, code }) => PAGES.some((page) => place.startsWith(page)) && code.startsWith(beginning),
-  )!.code
-
 interface Options {
   readonly egress?: EgressPolicy
-  /** The files of the folder of plugins. By default, the reference's file that is named after the module. */
-  readonly files?: Record<string, string>
+  /** The files of the folder of plugins. */
+  readonly files: Record<string, string>
 }
 
 /** Starts a runtime with the network `test`, whose monitor delivers to a ledger. */
@@ -26,9 +17,8 @@ export const follow = Effect.fnUntraced(function* (
   module: string,
   url: string,
   monitor: object,
-  options: Options = {},
+  { egress, files }: Options,
 ) {
-  const { egress, files = { "plugin.ts": printed("ts", `// ${module}.ts`) } } = options
   const folder = yield* temporaryFolder
   const ledger = new Ledger()
   yield* writeFiles(folder, files)

@@ -1,4 +1,4 @@
-/* The source of docs/reference/outbox.md, against real servers. */
+/* The source of examples/outbox, against real servers. */
 import { execFile } from "node:child_process"
 import { once } from "node:events"
 import { type AddressInfo, connect, createServer, type Socket } from "node:net"
@@ -8,6 +8,7 @@ import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
 import type { Pool } from "pg"
 import { faultsIn } from "../../../support/advice.ts"
+import { exampleText, printed } from "../../../support/code-blocks.ts"
 import { waitForCheckpoint } from "../../../support/network.ts"
 import { newPool } from "../../../support/pool.ts"
 import { type Postgres, postgres } from "../../../support/postgres.ts"
@@ -15,8 +16,11 @@ import { hastenTimeout } from "../../../support/postponed-timeout.ts"
 import { postgresTool } from "../../../support/programs.ts"
 import { resourcesOf } from "../../../support/runtime.ts"
 import { wait, waitFor } from "../../../support/wait.ts"
-import { follow, printed } from "./guide.ts"
+import { follow } from "./guide.ts"
 import { ALL } from "./harness.ts"
+
+const PAGE = "examples/outbox/README.md"
+const OUTBOX = { files: { "plugin.ts": exampleText("outbox/outbox.ts") } }
 
 const insert = (from: number, to = from) =>
   `insert into outbox (event) select jsonb_build_object('order', 'a', 'topic', 'paid', 'cents', n) from generate_series(${from}, ${to}) n`
@@ -69,7 +73,7 @@ const silentProxy = Effect.fnUntraced(function* (port: number) {
   }
 })
 
-/** The outbox with a single client that has no timeouts, which the manual's `reconnecting` must replace. */
+/** The outbox with a single client that has no timeouts, which the example `reconnecting` must replace. */
 const WITH_ONE_CLIENT = `import { Schema } from "effect"
 import { Client } from "pg"
 import { EventsPlugin } from "blockwatcher/plugin/events"
@@ -89,13 +93,13 @@ export default EventsPlugin.make({
 `
 
 const SOURCES = [
-  { name: "the outbox", timeoutMs: 10_000, error: /timeout/, options: () => ({}) },
+  { name: "the outbox", timeoutMs: 10_000, error: /timeout/, options: () => OUTBOX },
   {
     name: "a source with `reconnecting`",
     timeoutMs: 30_000,
     error: /no answer within 30 s/,
     options: () => ({
-      files: { "plugin.ts": WITH_ONE_CLIENT, "_shared/reconnecting.ts": printed("ts", "// _shared/reconnecting.ts") },
+      files: { "plugin.ts": WITH_ONE_CLIENT, "_shared/reconnecting.ts": exampleText("reconnecting.ts") },
     }),
   },
 ]
@@ -113,9 +117,9 @@ it.live("the outbox delivers a row whose transaction commits after later ones", 
       (client) => Effect.sync(() => client.release(true)),
     )
     const query = (client: Pick<Pool, "query">, text: string) => Effect.promise(() => client.query(text))
-    yield* query(pool, printed("sql", "create table outbox"))
+    yield* query(pool, printed(PAGE, "sql", "create table outbox"))
     yield* query(pool, insert(1))
-    const { ledger, holds } = yield* follow("outbox", url, { ...ALL, predicate: "cents < 5 || cents == 700" })
+    const { ledger, holds } = yield* follow("outbox", url, { ...ALL, predicate: "cents < 5 || cents == 700" }, OUTBOX)
     yield* holds("cents", [1])
 
     yield* query(slow, `begin; ${insert(2)}`)
@@ -134,7 +138,7 @@ it.live("the outbox delivers a row whose transaction commits after later ones", 
 it.live.each(SOURCES)("$name recovers after its server starts late, and after its connection goes silent", (source) =>
   Effect.gen(function* () {
     const server = yield* postgres
-    yield* execute(server, printed("sql", "create table outbox"))
+    yield* execute(server, printed(PAGE, "sql", "create table outbox"))
     yield* execute(server, insert(1))
     const proxy = yield* silentProxy(server.port)
     const url = server.url("postgres").replace(`:${server.port}/`, `:${proxy.port}/`)
@@ -162,11 +166,11 @@ it.live.each(SOURCES)("$name recovers after its server starts late, and after it
 const beforeMove = Effect.gen(function* () {
   const oldServer = yield* postgres
   const newServer = yield* postgres
-  yield* execute(oldServer, printed("sql", "create table outbox"))
+  yield* execute(oldServer, printed(PAGE, "sql", "create table outbox"))
   yield* execute(oldServer, "do $$ begin for i in 1..200 loop perform pg_current_xact_id(); commit; end loop; end $$")
   yield* execute(oldServer, insert(1, 3))
-  const following = yield* follow("outbox", oldServer.url("postgres"), ALL)
-  const [newest] = yield* execute(oldServer, printed("sql", "select max(tx"))
+  const following = yield* follow("outbox", oldServer.url("postgres"), ALL, OUTBOX)
+  const [newest] = yield* execute(oldServer, printed(PAGE, "sql", "select max(tx"))
   yield* waitForCheckpoint(following.runtime, "test", Number(newest!["position"]))
 
   const resources = resourcesOf(following.runtime)
@@ -198,7 +202,7 @@ const beforeMove = Effect.gen(function* () {
 it.live("the manual's steps move the outbox to another server, and each row is delivered once", () =>
   Effect.gen(function* () {
     const { newServer, shell, readWithNewNetwork } = yield* beforeMove
-    yield* shell(printed("sh", "pg_dump"))
+    yield* shell(printed(PAGE, "sh", "pg_dump"))
     yield* execute(newServer, insert(4))
     yield* readWithNewNetwork
   }),
@@ -215,7 +219,7 @@ it.live("an outbox that was copied with its rows has a true error, and the manua
     assert.match(fault!.text, /moved to another server, its new events up to position \d+ are skipped, and so lost/)
     assert.notMatch(fault!.remedy, /loses nothing/)
 
-    yield* execute(newServer, printed("sql", "delete from outbox").replace("LAST_ID", `${lastId}`))
+    yield* execute(newServer, printed(PAGE, "sql", "delete from outbox").replace("LAST_ID", `${lastId}`))
     yield* readWithNewNetwork
   }),
 )
