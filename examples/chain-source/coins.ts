@@ -1,6 +1,7 @@
 /*
  * A source for a made-up JSON-RPC chain, whose blocks have no gaps and whose longest fork wins. A network uses it with
- * `module: coins` and `config: { chain: main, url: env:NODE_URL }`, and a monitor with `selector: { to: { list: customers } }`.
+ * `module: coins` and `config: { chain: main, url: env:NODE_URL }`, and a monitor with
+ * `selector: { to: { list: customers } }`.
  */
 import { BlocksPlugin } from "blockwatcher/plugin/blocks"
 
