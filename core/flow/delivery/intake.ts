@@ -1,13 +1,44 @@
 /*
- * Feeds a sink's worker from the database and the pipeline, without holding a whole backlog in memory.
+ * The queue of a sink's worker. A *row* is a stored delivery, and its `seq` is its place in the order of commits. A *unit*
+ * is what the sink gets as one event: one row, or the rows of a digest.
  *
- * It first reads the stored backlog. Then `readBack` completes and the pipeline hands it rows, unless the buffer is durable,
- * in which case it keeps reading. After `end` it reads no more, and after `close` it is empty.
+ * The worker must get each undelivered row, in order. But a sink that was down may be owed millions, which do not fit in
+ * memory, and an urgent row must not wait behind them. So the intake holds about a thousand rows, and reads on as needed.
+ * Every row is stored before it comes here. Dropping one loses nothing, because the next worker reads it again.
  *
- * Invariants:
- * - Every row here is also stored, so dropping it loses nothing.
- * - The end of a page never cuts a stored digest in two.
- * - A requeued row that is already queued, or that a later page will bring, is not added again.
+ * New rows reach it in one of three modes:
+ *
+ * - `enqueued`: the pipeline passes them to `enqueue`, which waits while memory is full. Nothing is read.
+ * - `backlog`: the same, but an earlier worker has left rows. Those are read first, and the pipeline waits for that.
+ * - `pulled`: all rows are read from the database, and the pipeline only calls `wake`. It never waits for this sink.
+ *
+ * A row waits in one of four places. From the front of the queue to its back, they are:
+ *
+ * 1. *Memory* (`#units`): whole units with their payloads. The worker takes only from here.
+ * 2. The *look-ahead* (`#lookAhead`): units that `promote` has read in search of urgent ones, without their payloads.
+ *    Only the mode `pulled` uses it.
+ * 3. The *partial digest* (`#partialDigest`): the end of the last page, held back because its digest may continue.
+ * 4. The database alone: the rows after `#lastReadSeq`. In the mode `backlog`, this ends when the last page has been read.
+ *
+ * The invariant: each row that the worker has yet to take is in exactly one place, and from front to back, the units of each
+ * monitor are in `seq` order. It holds because a new row has a higher `seq` than all before it, and because units only move
+ * from the front of one place to the back of an earlier one, and never past another unit. Only `promote` reorders units,
+ * and only those of different monitors.
+ *
+ * The one exception is a row that had failed, and that `requeue` brings back under its old `seq`. It is only noted at first.
+ * `#mergeRequeued` then gives it its one place, which may be the very front.
+ *
+ * For example, a chat in the mode `pulled` is owed the rows 1 to 1,000. Only row 900 is of a critical monitor.
+ *
+ *   after                      memory          look-ahead                  database alone
+ *   `fill`                     1-256                                       257-1,000
+ *   `promote` has read ahead   1-256           257-1,000
+ *   `promote` has returned     900, 1-256      257-899, 901-1,000
+ *   `take(64)`                 64-256          257-899, 901-1,000
+ *
+ * Only the worker's fiber calls `fill`, `promote` and `take`, so they never overlap. While one of them waits for the
+ * database, other fibers can call `wake`, `requeue` and `end`, which touch none of the four places. They call `enqueue`
+ * only once nothing is read any more.
  */
 import { Effect, Latch } from "effect"
 import type { DeliveryRow } from "../../storage/storage.ts"
@@ -16,11 +47,22 @@ import { MAX_BACKLOG, toUnits, type Unit } from "./unit.ts"
 import { byUrgency, type UrgencyOf, urgencyOfUnit } from "./urgency.ts"
 import type { WorkItem } from "./work-item.ts"
 
-/** Rows per database read. */
+/** The rows of one read from the database. */
 const PAGE = 256
 
-/** Rows held in memory. Beyond this, `hand` waits. */
+/** The rows at which memory is full. A unit is never split to fit, so memory can hold somewhat more. */
 const CAPACITY = 1024
+
+/** How new rows reach an intake. The head of this file describes each mode. */
+export type IntakeMode = "enqueued" | "backlog" | "pulled"
+
+/** Reads the undelivered rows after a `seq`, in order. */
+export type ReadBacklog<E> = (page: {
+  readonly afterSeq: number
+  readonly limit: number
+  /** Reads only these rows, in any order. */
+  readonly among?: ReadonlyArray<number>
+}) => Effect.Effect<ReadonlyArray<DeliveryRow>, E>
 
 const bytesOf = ({ items }: Unit): number => {
   let bytes = 0
@@ -28,210 +70,163 @@ const bytesOf = ({ items }: Unit): number => {
   return bytes
 }
 
-/** Reads the undelivered rows after a `seq`, in order. */
-export type ReadBacklog<E> = (page: {
-  readonly afterSeq: number
-  readonly limit: number
-  /** Only these rows. */
-  readonly among?: ReadonlyArray<number>
-}) => Effect.Effect<ReadonlyArray<DeliveryRow>, E>
-
 /**
- * A worker's queue of units, in `seq` order: first the stored backlog, read page by page, then the rows that are
- * enqueued. For a durable buffer it *pulls*: all rows come from the database, so the pipeline never waits for it.
- * Only `promote` changes the order.
+ * Where to cut a full page, so that its last digest is not sent in two parts: at the first row of that digest. The rows
+ * behind that row are held back with it, to keep their order. One digest is enough, because digests do not interleave.
+ *
+ * @param items the rows that were held back from the page before, and then those of `page`
  */
+const startOfLastDigest = (items: ReadonlyArray<WorkItem>, page: ReadonlyArray<DeliveryRow>): number => {
+  const digest = page.findLast((row) => row.digest !== null)?.digest
+  return digest === undefined ? items.length : items.findIndex(({ row }) => row.digest === digest)
+}
+
+/** The units that one worker has yet to send, in the order in which it gets them. */
 export class Intake<E> {
   readonly #read: ReadBacklog<E>
   readonly #toItem: (row: DeliveryRow) => WorkItem
+  readonly #deliversMany: () => boolean
+  /** Whether the mode is `pulled`. */
+  readonly pulls: boolean
+
+  /** Memory. `#rows` and `#bytes` are the totals of these units. */
   #units: Array<Unit> = []
   #rows = 0
   #bytes = 0
-  readonly #holdsBacklog: () => boolean
-  /** The rows that were read without their payloads. They follow the units in memory, and precede the unread rows. */
-  readonly #ahead = new LookAhead()
-  /** Requeued rows, which are taken first. */
-  #again: Array<WorkItem> = []
-  /** The `seq` of the last row that was read or enqueued. */
-  #position = 0
-  /** The end of the last page, starting at a digest that may continue on the next page. */
+  readonly #lookAhead = new LookAhead()
   #partialDigest: ReadonlyArray<WorkItem> = []
-  #unread: boolean
-  readonly #pulls: boolean
-  #ended = false
-  #closed = false
-  readonly #arrived = Latch.makeUnsafe(false)
-  readonly #hasCapacity = Latch.makeUnsafe(true)
-  readonly #readBack: Latch.Latch
-
+  /** The highest `seq` that a page has brought. The next page starts after it. */
+  #lastReadSeq = 0
   /**
-   * @param rows `enqueued`: none are read from the database; `backlog`: only the stored backlog is; `pulled`: all are
-   * @param holdsBacklog whether it must hold all that one attempt of `deliverMany` may be offered
+   * Whether another page must be read. That is always so while there is a partial digest. Once this is false, it becomes
+   * true again only in the mode `pulled`.
    */
+  #mayHaveUnread: boolean
+  /** The rows that were passed to `requeue` since the last `#mergeRequeued`. They may also be in one of the four places. */
+  #requeued: Array<WorkItem> = []
+
+  #isEnded = false
+  #isClosed = false
+  /** The worker waits for this while there is nothing to take. */
+  readonly #arrived = Latch.makeUnsafe(false)
+  /** `enqueue` waits for this while memory is full. */
+  readonly #hasCapacity = Latch.makeUnsafe(true)
+  readonly #backlogRead: Latch.Latch
+
+  /** @param deliversMany whether the sink has `deliverMany` now. Memory then holds all that one attempt may be offered. */
   constructor(
     read: ReadBacklog<E>,
-    rows: "enqueued" | "backlog" | "pulled",
+    mode: IntakeMode,
     toItem: (row: DeliveryRow) => WorkItem,
-    holdsBacklog: () => boolean,
+    deliversMany: () => boolean,
   ) {
-    this.#holdsBacklog = holdsBacklog
     this.#read = read
     this.#toItem = toItem
-    this.#pulls = rows === "pulled"
-    this.#unread = rows !== "enqueued"
-    this.#readBack = Latch.makeUnsafe(rows !== "backlog")
+    this.#deliversMany = deliversMany
+    this.pulls = mode === "pulled"
+    this.#mayHaveUnread = mode !== "enqueued"
+    this.#backlogRead = Latch.makeUnsafe(mode !== "backlog")
   }
 
-  /** Whether there is nothing to take, in memory or (as far as is known) in the database. */
+  /** Whether there is nothing to take, as far as is known. After `end`, rows that would have to be read do not count. */
   get isEmpty(): boolean {
-    return this.#rows === 0 && this.#again.length === 0 && ((!this.#unread && this.#ahead.isEmpty) || this.#ended)
+    if (this.#rows > 0 || this.#requeued.length > 0) return false
+    return this.#isEnded || (this.#lookAhead.isEmpty && !this.#mayHaveUnread)
   }
 
+  /** Whether `end` was called. */
+  get isEnded(): boolean {
+    return this.#isEnded
+  }
+
+  /** How many rows an empty intake accepts without a wait. */
   get capacity(): number {
     return CAPACITY
   }
 
   get #isFull(): boolean {
     if (this.#rows < CAPACITY) return false
-    return !this.#holdsBacklog() || this.#rows >= MAX_BACKLOG.rows || this.#bytes >= MAX_BACKLOG.bytes
+    return !this.#deliversMany() || this.#rows >= MAX_BACKLOG.rows || this.#bytes >= MAX_BACKLOG.bytes
   }
 
-  get pulls(): boolean {
-    return this.#pulls
+  // What the pipeline calls.
+
+  /** Completes when `enqueue` can no longer overtake a stored row. Only the mode `backlog` has to wait for that. */
+  get untilBacklogRead(): Effect.Effect<void> {
+    return this.#backlogRead.await
   }
 
-  /** Whether no rows follow those in memory. */
-  get isEnded(): boolean {
-    return this.#ended
+  /** Adds new rows in `seq` order, and waits while memory is full. Call it after `untilBacklogRead`, and never if it pulls. */
+  enqueue(items: ReadonlyArray<WorkItem>): Effect.Effect<void> {
+    return this.#enqueueFrom(toUnits(items), 0)
   }
 
-  /**
-   * Completes when the stored backlog has been read, so that new rows can be enqueued in order. Immediate if it pulls.
-   */
-  get readBack(): Effect.Effect<void> {
-    return this.#readBack.await
-  }
-
-  /** Signals that there are new rows to pull. */
-  wake(): void {
-    this.#unread = true
-    this.#arrived.openUnsafe()
-  }
-
-  /** Enqueues rows in `seq` order. Waits while the queue is full. */
-  hand(items: ReadonlyArray<WorkItem>): Effect.Effect<void> {
-    return this.#handUnits(toUnits(items), 0)
-  }
-
-  #handUnits(units: ReadonlyArray<Unit>, from: number): Effect.Effect<void> {
+  #enqueueFrom(units: ReadonlyArray<Unit>, from: number): Effect.Effect<void> {
     return Effect.suspend(() => {
-      if (this.#closed) return Effect.void
+      if (this.#isClosed) return Effect.void
       let next = from
-      while (next < units.length && !this.#isFull) {
-        const unit = units[next++]!
-        this.#push(unit)
-        this.#position = Math.max(this.#position, unit.items.at(-1)!.row.seq)
-      }
+      while (next < units.length && !this.#isFull) this.#addToMemory(units[next++]!)
       // The worker resumes at once, so wake it only after all units that fit are queued.
       if (next > from) this.#arrived.openUnsafe()
       if (next === units.length) return Effect.void
+      // Ask again, because the worker may have taken units just now.
       if (this.#isFull) this.#hasCapacity.closeUnsafe()
-      return Effect.andThen(this.#hasCapacity.await, () => this.#handUnits(units, next))
+      return Effect.andThen(this.#hasCapacity.await, () => this.#enqueueFrom(units, next))
     })
   }
 
-  /** Requeues earlier rows. It never waits, because they are few and small. */
-  handAgain(items: ReadonlyArray<WorkItem>): void {
-    if (this.#closed) return
-    this.#again.push(...items)
+  /** Signals that new rows have been committed. Call it only if it pulls. */
+  wake(): void {
+    this.#mayHaveUnread = true
     this.#arrived.openUnsafe()
   }
 
-  /** Signals that no more rows follow. */
+  /**
+   * Notes rows that a write has just made undelivered again: dead retractions, which an operator wants sent. It never waits,
+   * because retractions are small.
+   */
+  requeue(items: ReadonlyArray<WorkItem>): void {
+    if (this.#isClosed) return
+    this.#requeued.push(...items)
+    this.#arrived.openUnsafe()
+  }
+
+  /** Signals that no more rows follow. The worker can still take what is in memory, but no further page is read. */
   end(): void {
-    this.#ended = true
+    this.#isEnded = true
     this.#arrived.openUnsafe()
   }
 
-  /** Drops the queued rows, which stay undelivered in the database, and releases all waiting fibers. */
-  close(): void {
-    this.#closed = true
-    this.#units = []
-    this.#ahead.drop(Infinity)
-    this.#rows = 0
-    this.#bytes = 0
-    this.#again = []
-    this.#hasCapacity.openUnsafe()
-    this.#readBack.openUnsafe()
-  }
+  // What the worker calls.
 
   /** Completes when there may be something to take, or after `end`. */
   get arrival(): Effect.Effect<void> {
     return Effect.suspend(() => {
-      if (!this.isEmpty || this.#ended) return Effect.void
+      if (!this.isEmpty || this.#isEnded) return Effect.void
       this.#arrived.closeUnsafe()
       return this.#arrived.await
     })
   }
 
   /**
-   * Reads from the database. If it pulls, it reads a page whenever memory is empty. Otherwise it reads as much of the
-   * backlog as fits, because the pipeline waits for that.
+   * Moves units into memory. If it pulls, it stops as soon as there is one. Otherwise it reads as much of the backlog as
+   * fits, because the pipeline waits for the end of that.
    */
   fill(): Effect.Effect<void, E> {
     return Effect.suspend(() => {
-      const enough = this.#pulls ? this.#rows > 0 : this.#isFull
-      if (enough || this.#ended) return Effect.void
-      if (!this.#ahead.isEmpty) return Effect.andThen(this.#load(PAGE), this.fill())
-      if (!this.#unread) return Effect.void
+      const hasEnough = this.pulls ? this.#rows > 0 : this.#isFull
+      if (hasEnough || this.#isEnded) return Effect.void
+      // The look-ahead comes before the next page, so that page may enter memory only once the look-ahead is empty.
+      if (!this.#lookAhead.isEmpty) return Effect.andThen(this.#loadFromLookAhead(PAGE), this.fill())
+      if (!this.#mayHaveUnread) return Effect.void
       return Effect.andThen(
-        this.#readPage((unit) => this.#push(unit)),
+        this.#readPage((unit) => this.#addToMemory(unit)),
         this.fill(),
       )
     })
   }
 
-  /**
-   * Moves the units above an urgency to the front, also from the database. Returns how many of them are in memory.
-   * @param than defaults to the urgency of the first unit
-   */
-  readonly promote = Effect.fnUntraced(
-    { self: this },
-    function* (this: Intake<E>, urgencyOf: UrgencyOf, than?: number): Effect.fn.Return<number, E> {
-      yield* this.fill()
-      while (this.#pulls && this.#unread && !this.#ended && !this.#ahead.isFull) {
-        yield* this.#readPage((unit) => this.#ahead.add(unit))
-        yield* Effect.yieldNow
-      }
-      this.#mergeRequeued()
-      if (this.#units.length === 0) return 0
-      const urgency = than ?? urgencyOfUnit(this.#units[0]!, urgencyOf)
-      const inMemory = () => this.#units.reduce((most, unit) => Math.max(most, urgencyOfUnit(unit, urgencyOf)), urgency)
-      // Only what beats all that is in memory is loaded, which bounds the memory.
-      const stored = this.#ahead.isEmpty ? 0 : this.#ahead.promote(urgencyOf, inMemory())
-      if (stored > 0) yield* this.#load(stored)
-      if (inMemory() === urgency) return 0
-      const { sorted, above } = byUrgency(this.#units, urgencyOf, urgency)
-      this.#units = sorted
-      return above
-    },
-  )
-
-  /** Reads up to `count` units of the look-ahead into memory, about a page at most. */
-  #load(count: number): Effect.Effect<void, E> {
-    const among: Array<number> = []
-    let units = 0
-    while (units < Math.min(count, this.#ahead.units.length) && among.length < PAGE) {
-      for (const { row } of this.#ahead.units[units++]!.items) among.push(row.seq)
-    }
-    return Effect.map(this.#read({ afterSeq: 0, limit: among.length, among }), (rows) => {
-      const bySeq = new Map(rows.map((row) => [row.seq, row]))
-      this.#ahead.drop(units)
-      for (const unit of toUnits(among.flatMap((seq) => bySeq.get(seq) ?? []).map(this.#toItem))) this.#push(unit)
-    })
-  }
-
-  /** Takes the next units from memory, about `rows` rows in total. */
+  /** Takes whole units from the front of memory, until it has at least `rows` rows or memory is empty. */
   take(rows: number): ReadonlyArray<Unit> {
     this.#mergeRequeued()
     let taken = 0
@@ -244,48 +239,138 @@ export class Intake<E> {
     return units
   }
 
-  #mergeRequeued(): void {
-    if (this.#again.length === 0) return
-    // A row may have been read between its write and its requeueing.
-    const read = [...[...this.#units, ...this.#ahead.units].flatMap(({ items }) => items), ...this.#partialDigest]
-    const known = new Set(read.map(({ row }) => row.seq))
-    let again: ReadonlyArray<WorkItem> = this.#again.filter(({ row }) => !known.has(row.seq))
-    this.#again = []
-    if (this.#unread || this.#pulls) {
-      // Rows after the read position will arrive with a later page.
-      again = again.filter(({ row }) => row.seq <= this.#position)
-      this.#unread = true
-    } else this.#position = Math.max(this.#position, ...again.map(({ row }) => row.seq))
-    const units = toUnits(again)
-    this.#units.unshift(...units)
-    for (const unit of units) this.#bytes += bytesOf(unit)
-    this.#rows += again.length
+  /**
+   * Brings the most urgent units to the front of memory. Returns how many units there are above the urgency `than`.
+   *
+   * Each monitor's units keep their order, as the invariant demands. Steps 2 and 3 both sort with `byUrgency`, which never
+   * lets a unit pass an earlier one of its monitor, but moves that one forward too. Between the sorts, units only go from
+   * the front of the look-ahead to the back of memory, as they do in `fill`.
+   *
+   * @param than defaults to the urgency of the first unit
+   */
+  readonly promote = Effect.fnUntraced(
+    { self: this },
+    function* (this: Intake<E>, urgencyOf: UrgencyOf, than?: number): Effect.fn.Return<number, E> {
+      // 1. Find out what waits. Rows beyond a full look-ahead are not seen yet, and neither are those that wait to be enqueued.
+      yield* this.fill()
+      while (this.pulls && this.#mayHaveUnread && !this.#isEnded && !this.#lookAhead.isFull) {
+        yield* this.#readPage((unit) => this.#lookAhead.add(unit))
+        yield* Effect.yieldNow
+      }
+      this.#mergeRequeued()
+      if (this.#units.length === 0) return 0
+      const urgencyToBeat = than ?? urgencyOfUnit(this.#units[0]!, urgencyOf)
+
+      // 2. Load a page of the units that beat all that is in memory. If equal ones were loaded too, each call would add a
+      // page, and a flood of urgent rows would fill memory. Those wait until the units like them have been taken.
+      // (Units that only precede an urgent one of their monitor are loaded page by page, until that one is reached.)
+      if (!this.#lookAhead.isEmpty) {
+        const promoted = this.#lookAhead.promote(urgencyOf, this.#highestUrgency(urgencyOf, urgencyToBeat))
+        if (promoted > 0) yield* this.#loadFromLookAhead(promoted)
+      }
+
+      // 3. Sort memory, unless no unit there is more urgent.
+      if (this.#highestUrgency(urgencyOf, urgencyToBeat) === urgencyToBeat) return 0
+      const { sorted, above } = byUrgency(this.#units, urgencyOf, urgencyToBeat)
+      this.#units = sorted
+      return above
+    },
+  )
+
+  /** Drops the queued rows, which stay undelivered in the database, and releases the pipeline if it waits. */
+  close(): void {
+    this.#isClosed = true
+    this.#units = []
+    this.#rows = 0
+    this.#bytes = 0
+    this.#lookAhead.drop(Infinity)
+    this.#requeued = []
+    this.#hasCapacity.openUnsafe()
+    this.#backlogRead.openUnsafe()
   }
 
+  // The moves between the places.
+
+  /** Reads the next page, and passes its whole units to `add`, which puts them in memory or in the look-ahead. */
   #readPage(add: (unit: Unit) => void): Effect.Effect<void, E> {
     return Effect.suspend(() => {
-      // Reset first: a `wake` from now on may be for a row that this read misses.
-      this.#unread = false
-      const read = Effect.onInterrupt(this.#read({ afterSeq: this.#position, limit: PAGE }), () =>
-        Effect.sync(() => void (this.#unread = true)),
+      // Reset this before the read: a `wake` from now on may be for a row that the read misses.
+      this.#mayHaveUnread = false
+      const read = Effect.onInterrupt(this.#read({ afterSeq: this.#lastReadSeq, limit: PAGE }), () =>
+        Effect.sync(() => void (this.#mayHaveUnread = true)),
       )
       return Effect.map(read, (page) => {
-        this.#position = Math.max(this.#position, page.at(-1)?.seq ?? 0)
+        this.#lastReadSeq = page.at(-1)?.seq ?? this.#lastReadSeq
+        const isFullPage = page.length === PAGE
+        if (isFullPage) this.#mayHaveUnread = true
+
         const items = [...this.#partialDigest, ...page.map(this.#toItem)]
-        const hasMore = page.length === PAGE
-        if (hasMore) this.#unread = true
-        const digest = hasMore ? page.findLast((row) => row.digest !== null)?.digest : undefined
-        const whole = digest === undefined ? items.length : items.findIndex(({ row }) => row.digest === digest)
-        this.#partialDigest = items.slice(whole)
-        for (const unit of toUnits(items.slice(0, whole))) add(unit)
-        if (!this.#unread) this.#readBack.openUnsafe()
+        const cut = isFullPage ? startOfLastDigest(items, page) : items.length
+        this.#partialDigest = items.slice(cut)
+        for (const unit of toUnits(items.slice(0, cut))) add(unit)
+        if (!this.#mayHaveUnread) this.#backlogRead.openUnsafe()
       })
     })
   }
 
-  #push(unit: Unit): void {
+  /**
+   * Moves the first units of the look-ahead into memory, by reading their rows again with the payloads. It moves at most
+   * `maxUnits`, and stops after about a page. A row that is no longer undelivered is left out.
+   */
+  #loadFromLookAhead(maxUnits: number): Effect.Effect<void, E> {
+    const { units } = this.#lookAhead
+    const seqs: Array<number> = []
+    let count = 0
+    while (count < Math.min(maxUnits, units.length) && seqs.length < PAGE) {
+      for (const { row } of units[count++]!.items) seqs.push(row.seq)
+    }
+    return Effect.map(this.#read({ afterSeq: 0, limit: seqs.length, among: seqs }), (rows) => {
+      // The units leave the look-ahead only now, so an interrupted read loses none.
+      this.#lookAhead.drop(count)
+      const bySeq = new Map(rows.map((row) => [row.seq, row]))
+      const inOrder = seqs.flatMap((seq) => bySeq.get(seq) ?? [])
+      for (const unit of toUnits(inOrder.map(this.#toItem))) this.#addToMemory(unit)
+    })
+  }
+
+  /**
+   * Gives each requeued row exactly one place. The row has been undelivered in the database since before `requeue` was
+   * called, so a page can bring it too. There are three cases:
+   *
+   * 1. A page has brought it. It stays where it is.
+   * 2. A page will bring it, because pages are still read and it lies after `#lastReadSeq`. It is left to that page.
+   * 3. No page will, because they have passed its `seq` or have ended. It goes to the front of memory, since it is old.
+   *
+   * For example, pages have been read up to row 512, and the rows 7, 300 and 600 are requeued. If the second page was read
+   * after their write, it has brought row 300. The third will bring row 600, so only row 7 is added.
+   *
+   * No read is under way during a merge, so no row is between two places. But if a page has brought a row and the worker has
+   * taken it even before `requeue` was called, it looks like case 3 and is sent twice, which receivers must accept anyway.
+   */
+  #mergeRequeued(): void {
+    if (this.#requeued.length === 0) return
+    const inUnits = [...this.#units, ...this.#lookAhead.units].flatMap(({ items }) => items)
+    const alreadyRead = new Set([...inUnits, ...this.#partialDigest].map(({ row }) => row.seq))
+    // A requeued row comes without a `wake`, so the page of case 2 must be asked for here.
+    if (this.pulls) this.#mayHaveUnread = true
+    const willBeRead = (seq: number): boolean => this.#mayHaveUnread && seq > this.#lastReadSeq
+    const missed = this.#requeued.filter(({ row }) => !alreadyRead.has(row.seq) && !willBeRead(row.seq))
+    this.#requeued = []
+
+    const units = toUnits(missed)
+    this.#units.unshift(...units)
+    this.#rows += missed.length
+    for (const unit of units) this.#bytes += bytesOf(unit)
+  }
+
+  #addToMemory(unit: Unit): void {
     this.#units.push(unit)
     this.#rows += unit.items.length
     this.#bytes += bytesOf(unit)
+  }
+
+  /** The highest urgency of a unit in memory, or `atLeast` if that is higher. */
+  #highestUrgency(urgencyOf: UrgencyOf, atLeast: number): number {
+    return this.#units.reduce((highest, unit) => Math.max(highest, urgencyOfUnit(unit, urgencyOf)), atLeast)
   }
 }

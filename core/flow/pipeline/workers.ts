@@ -90,7 +90,7 @@ export const makeWorkers = Effect.fnUntraced(function* (
 
   const queueBacklog = Effect.fnUntraced(function* (sink: string) {
     const worker = yield* ensureWorker(sink)
-    yield* worker.readBack
+    yield* worker.untilBacklogRead
   })
 
   const dispatch = Effect.fnUntraced(function* (items: ReadonlyArray<WorkItem>) {

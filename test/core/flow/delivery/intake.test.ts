@@ -1,6 +1,6 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Fiber } from "effect"
-import { Intake } from "../../../../core/flow/delivery/intake.ts"
+import { Intake, type IntakeMode } from "../../../../core/flow/delivery/intake.ts"
 import type { DeliveryRow } from "../../../../core/storage/storage.ts"
 import { undeliveredItem, undeliveredRow } from "./items.ts"
 
@@ -9,14 +9,14 @@ class Table {
   rows: Array<DeliveryRow> = []
   reads = 0
 
-  readonly intake = (rows: "enqueued" | "backlog" | "pulled") =>
+  readonly intake = (mode: IntakeMode) =>
     new Intake<never>(
-      ({ afterSeq, limit }) =>
+      ({ afterSeq, limit, among }) =>
         Effect.sync(() => {
           this.reads++
-          return this.rows.filter(({ seq }) => seq > afterSeq).slice(0, limit)
+          return this.rows.filter(({ seq }) => seq > afterSeq && (among?.includes(seq) ?? true)).slice(0, limit)
         }),
-      rows,
+      mode,
       (row) => ({ row, slot: null, span: null }),
       () => false,
     )
@@ -43,7 +43,7 @@ describe("what a worker takes its rows from", () => {
         ...range(1_901, 1_902).map((seq) => undeliveredRow(seq, { digest: "short" })),
       ]
       const intake = table.intake("backlog")
-      const back = yield* Effect.forkChild(intake.readBack, { startImmediately: true })
+      const back = yield* Effect.forkChild(intake.untilBacklogRead, { startImmediately: true })
       // As much as may wait in memory.
       assert.strictEqual((yield* take(intake)).length, 1_024)
       assert.isUndefined(back.pollUnsafe())
@@ -51,7 +51,7 @@ describe("what a worker takes its rows from", () => {
       assert.deepStrictEqual(units.slice(1_250 - 1_024), [range(1_251, 1_900), [1_901, 1_902]])
       yield* Fiber.join(back)
       assert.isTrue(intake.isEmpty)
-      yield* intake.hand([undeliveredItem(1_903), undeliveredItem(1_904)])
+      yield* intake.enqueue([undeliveredItem(1_903), undeliveredItem(1_904)])
       assert.deepStrictEqual(yield* take(intake), [[1_903], [1_904]])
       assert.strictEqual(table.reads, 8)
     }),
@@ -81,14 +81,14 @@ describe("what a worker takes its rows from", () => {
   it.effect("lets who hands over wait while more than 1,024 rows wait", () =>
     Effect.gen(function* () {
       const intake = new Table().intake("enqueued")
-      const handing = yield* Effect.forkChild(intake.hand(range(1, 1_100).map((seq) => undeliveredItem(seq))), {
+      const handing = yield* Effect.forkChild(intake.enqueue(range(1, 1_100).map((seq) => undeliveredItem(seq))), {
         startImmediately: true,
       })
       assert.isUndefined(handing.pollUnsafe())
       assert.strictEqual((yield* take(intake, 100)).length, 100)
       yield* Fiber.join(handing)
       assert.strictEqual((yield* takeAll(intake)).length, 1_000)
-      const stuck = yield* Effect.forkChild(intake.hand(range(1, 1_100).map((seq) => undeliveredItem(seq))))
+      const stuck = yield* Effect.forkChild(intake.enqueue(range(1, 1_100).map((seq) => undeliveredItem(seq))))
       intake.close()
       yield* Fiber.join(stuck)
       assert.isTrue(intake.isEmpty)
@@ -100,7 +100,7 @@ describe("what a worker takes its rows from", () => {
       const table = new Table()
       table.rows = range(1, 3).map((seq) => undeliveredRow(seq))
       const intake = table.intake("pulled")
-      yield* intake.readBack
+      yield* intake.untilBacklogRead
       assert.deepStrictEqual(yield* takeAll(intake), [[1], [2], [3]])
       assert.deepStrictEqual(yield* take(intake), [])
       const { reads } = table
@@ -121,15 +121,27 @@ describe("what a worker takes its rows from", () => {
       const intake = table.intake("pulled")
       assert.deepStrictEqual(yield* take(intake, 2), [[1], [2]])
       // One from before what was read, and one that lies ahead of it.
-      intake.handAgain([undeliveredItem(0, { kind: "retracted" }), undeliveredItem(299, { kind: "retracted" })])
+      intake.requeue([undeliveredItem(0, { kind: "retracted" }), undeliveredItem(299, { kind: "retracted" })])
       const units = yield* takeAll(intake)
       assert.deepStrictEqual(units.slice(0, 2), [[0], [3]])
       assert.deepStrictEqual(
         units.flat().filter((seq) => seq === 299),
         [299],
       )
-      intake.handAgain([undeliveredItem(5, { kind: "retracted" })])
+      intake.requeue([undeliveredItem(5, { kind: "retracted" })])
       assert.deepStrictEqual(yield* take(intake), [[5]])
+    }),
+  )
+
+  it.effect("brings an urgent row forward from the database, and keeps the order of the others", () =>
+    Effect.gen(function* () {
+      const table = new Table()
+      table.rows = range(1, 1_000).map((seq) => undeliveredRow(seq, { monitor: seq === 900 ? "urgent" : "all" }))
+      const intake = table.intake("pulled")
+      assert.strictEqual(yield* intake.promote((monitor) => (monitor === "urgent" ? 2 : 0)), 1)
+      // The look-ahead has this row already, so it is not added again.
+      intake.requeue([undeliveredItem(500)])
+      assert.deepStrictEqual((yield* takeAll(intake)).flat(), [900, ...range(1, 899), ...range(901, 1_000)])
     }),
   )
 
