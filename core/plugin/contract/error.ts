@@ -100,7 +100,8 @@ export class Permanent extends Schema.TaggedError<Permanent>()("Permanent", {
   gone: Schema.optionalKey(Schema.Boolean),
   /**
    * The receiver refused the credentials (HTTP 401, 403). A sink with `file:` secrets then waits for new ones. After a
-   * minute, or at once without such secrets, the delivery becomes a dead letter.
+   * minute, or at once without such secrets, the delivery becomes a dead letter. A sink with `file:` secrets sends it
+   * again when the secret or the sink changes, or the server restarts, so it can arrive after newer matches.
    */
   unauthorized: Schema.optionalKey(Schema.Boolean),
   /**
