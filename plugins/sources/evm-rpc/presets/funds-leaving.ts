@@ -76,7 +76,12 @@ export const fundsLeaving = preset({
   parameters: [
     ...levelParameters("fall", PERCENT, "20 warns and 50 is critical"),
     OFTEN,
-    { name: "tokens", description: "further tokens to watch, separated by commas", type: "address", many: true },
+    {
+      name: "tokens",
+      description: "further tokens or NFT collections to watch, separated by commas",
+      type: "address",
+      many: true,
+    },
     EXCLUDE,
     { ...TRUSTED, inSelector: ["reads", "balance", "trusted"] },
   ],

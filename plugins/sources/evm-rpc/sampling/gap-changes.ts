@@ -17,7 +17,8 @@ import { type Step, valueIn } from "./step.ts"
 
 /**
  * The part of a monitor's id that marks it as the one that reads the values. The presets add it to the other's id. Nothing
- * else links the two in the monitors that releases up to 0.6.0 have stored, or written into users' files.
+ * else links the two in the monitors that releases up to 0.6.0 have stored, or written into users' files. So if a user
+ * renames either, both report a change within a gap.
  */
 export const SILENTLY = "silently"
 

@@ -8,7 +8,7 @@ const grantTo = (holder: string, role: string): ReadonlyArray<Grant> =>
 
 const blindSpot = {
   text: (contracts: string) =>
-    `The holders of permissions of ${contracts} that depend on a condition may not be found, and Aragon's votes are not judged before they run.`,
+    `The holders of permissions of ${contracts} that depend on a condition may not be found, and Aragon's votes are not judged before they run. A new signer of a multisig plugin only warns, and only if the plugin's ABI is known.`,
 }
 
 const SET_PERMISSION = "SetPermission(address indexed entity, address indexed app, bytes32 indexed role, bool allowed)"

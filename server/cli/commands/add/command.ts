@@ -14,7 +14,9 @@ export const add = Command.make(
       Argument.optional,
     ),
     preset: optional("preset", "Uses this preset instead of offering a choice."),
-    set: setFlag("A preset's value, such as trusted=ADDRESS,ADDRESS or amount=250000. Repeat it for more."),
+    set: setFlag(
+      "A preset's value, such as trusted=ADDRESS,ADDRESS or amount=250000. Repeat it for more. Later runs keep it, until you set another value or an empty one.",
+    ),
     yes: yesFlag(
       "Skips the prompts, and uses every preset that fits, except those that need a value or would match too often.",
     ),
