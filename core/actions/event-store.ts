@@ -25,7 +25,8 @@ export interface EventStoreOptions {
   readonly tenantProperty?: string
   /**
    * Whether `orm.em` stands for the action's `em` during a run. Default: true. With false, it is MikroORM's plain manager:
-   * its writes commit by themselves, every rerun repeats them, and it is not limited to the run's tenant.
+   * its writes commit by themselves, every rerun repeats them, and it is not limited to the run's tenant. You then
+   * get no warning if a service catches a refusal of `em`, forgets to flush, or changes an entity of `em.fork()`.
    *
    * With true, these rules hold for the services that an action without a `client` calls:
    *
@@ -34,8 +35,8 @@ export interface EventStoreOptions {
    * - Pass `{ em: orm.em }` to `runtime.emit`, so that the event commits with the run.
    * - If several runs share an in-memory queue of writes, wrap each write in `AsyncResource.bind`. Otherwise it belongs
    *   to the run that drains the queue, and is lost if that run fails.
-   * - Start a timer that writes outside any action. It stays tied to the run that starts it, and its writes are
-   *   rejected if that run fails.
+   * - If a timer writes through `orm.em`, start it outside any action. A timer that a run starts stays tied to that
+   *   run, and its writes are rejected if the run fails.
    */
   readonly joinRuns?: boolean
 }

@@ -27,7 +27,8 @@ interface Steps<A> {
 
 /**
  * A chain that a test drives. Each step ends when all that follows from it is settled. It fails with `TestFailed` if a
- * delivery has failed or is parked, or if an action has written outside its transaction.
+ * delivery has failed or is parked, or if an action has written outside its transaction. If no step follows such a
+ * write, stopping the app fails instead.
  */
 export interface TestChain<Style extends keyof Steps<unknown> = "promise"> {
   /**

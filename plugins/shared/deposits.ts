@@ -30,7 +30,7 @@ export interface AccountDepositOptions<
   readonly tokens?: ReadonlyArray<string>
   /**
    * The ids of the lists of your other wallets, such as the one that sends gas. What they pay is no deposit. Nor is what
-   * one deposit address pays to another.
+   * one deposit address pays to another. A list that you add here counts from the next block that the network reads.
    */
   readonly own?: ReadonlyArray<string>
   /** Whether to credit the chain's own coin. The default is true. */

@@ -32,9 +32,11 @@ export interface EventKey {
    * commit, so debit an account in the event's action and not beside `emit`. Outside a run, an emit with a key fails
    * with `EmitRefused` if no action subscribes to its type.
    *
-   * A key stays used if the event's delivery fails or is cancelled, so a customer who tries again needs a new one. A
-   * repeat counts as a new event if you have renamed its type, restored a backup from before the first emit, or emit it
-   * into another event store.
+   * A key stays free if your transaction rolls back, or if no action subscribes to the event. It stays used if the
+   * event's delivery fails or is cancelled, so a customer who tries again needs a new one.
+   *
+   * A repeat counts as a new event if you have renamed its type or restored a backup from before the first emit, or if
+   * it goes into another event store.
    *
    * If two open transactions emit the same key, the second waits for the first. Above `read committed`, it then fails
    * with a serialization error, so retry that transaction.

@@ -12,8 +12,9 @@ export type { CallOptions, Operation, Repeat } from "../provider/operation.ts"
  * same order, but may skip one that has failed or is `safe`. If the last call had no effect, it may make another in its
  * place. A recorded error may no longer be an instance of its class, so recognize your own errors by their tag.
  *
- * After an unknown outcome, an action that catches the error can continue only by repeating that call, unless it is
- * `safe`.
+ * If the outcome of a `keyed` call is unknown, an action that catches the error can continue only by repeating that
+ * call. The outcome stays unknown even if the repeat fails with `NothingDone`. After a `safe` call, the action may catch
+ * any error and continue.
  *
  * A run's calls go out one at a time. Put an optional call, such as a notification, in its own action, so that an
  * outage there does not delay your writes.

@@ -4,6 +4,8 @@
  * A ledger (`Action.whileStanding`) records its credits under its name. Suppose `credit` has credited 100, and the next
  * release calls it `book`. If a reorg moves that payment, nothing reverts the credit, and `book` credits another 100.
  * A rename looks like one ledger being dropped and another being added, so the program has to say which it is.
+ *
+ * Only the actions are refused. The release's `resources` and seed files are already stored by then.
  */
 import { Context, Effect } from "effect"
 import { monitorOfType } from "../../storage/events.ts"

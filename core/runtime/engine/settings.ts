@@ -14,11 +14,17 @@ export interface EngineSettings {
    * more for each action after the fifth. With less, actions that hang can take all the slots, and block the others.
    */
   readonly actionConcurrency: number
-  /** How long succeeded or cancelled action deliveries and their events are kept. Default: 7 days. */
+  /**
+   * How long succeeded or cancelled action deliveries and their events are kept. Default: 7 days. They stay longer if a
+   * reorg could still retract their match. Their recorded provider calls can be deleted after half of this time.
+   */
   readonly actionRetentionMs: number
   /** How long entries of the audit log are kept, in ms. Default: 365 days. */
   readonly auditRetentionMs?: number
-  /** How long a due delivery waits for a process that has its action, in ms. Default: ten minutes. */
+  /**
+   * How long a due delivery waits for a process that has its action, in ms. Default: ten minutes. If that process may
+   * be down for longer, raise this in every process.
+   */
   readonly unknownActionTimeoutMs?: number
 }
 

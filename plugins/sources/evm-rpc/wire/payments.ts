@@ -38,7 +38,10 @@ const ofPolygon: CoinLog = (logged) => asCoin({ ...logged, from: POLYGON_TOKEN }
 
 const ofArc: CoinLog = (logged) => asCoin({ ...logged, amount: logged.amount * WEI_PER_ARC_UNIT })
 
-/** The emitters whose `Transfer` stands for the coin: on the chains with these ids, or else on all. */
+/**
+ * The emitters whose `Transfer` stands for the coin: on the chains with these ids, or else on all. The tokens of Polygon,
+ * Arc and Celo log only the payments that are made through their contracts.
+ */
 const COIN_LOGS = new Map<string, { readonly chains?: ReadonlyArray<number>; readonly read: CoinLog }>([
   [SYSTEM_ADDRESS, { read: asCoin }],
   [ZK_BASE_TOKEN, { read: ofZkStack }],
