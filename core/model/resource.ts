@@ -115,6 +115,10 @@ export const SinkDefinition = Schema.Struct({
   concurrency: between(1, MAX_CONCURRENCY).pipe(orElse(1)).annotateKey({
     description: "The number of deliveries in flight per network. Above 1, matches can arrive out of order.",
   }),
+  /**
+   * What happens when deliveries cannot be sent at once. After a reorg, the network sends a `MEMORY` sink its
+   * retractions before it reads more blocks. With `DURABLE`, they join the backlog in order.
+   */
   buffer: Schema.Literals(["MEMORY", "DURABLE"]).pipe(orElse<"MEMORY" | "DURABLE">("MEMORY")).annotateKey({
     description:
       "With `MEMORY`, the network waits for a slow receiver. With `DURABLE`, the backlog grows in the database. For destinations and brokers, the default is `DURABLE`.",

@@ -27,7 +27,10 @@ const withJsonEscapes = (text: string): string =>
     code === undefined ? all : escapeAll(String.fromCodePoint(Number.parseInt(code, 16))),
   )
 
-/** Escapes a tag's output outside a JSON string. Text that is neither one JSON value nor part of a number is quoted. */
+/**
+ * Escapes a tag's output outside a JSON string. Text that is neither one JSON value nor part of a number is quoted.
+ * Output that may hold the template's own JSON punctuation, as from a macro, a `set` block or a `join`, is never quoted.
+ */
 const outsideString = (text: string, mark: string): string => {
   const escaped = withJsonEscapes(escapeStandIns(text))
   return mark !== VALUE || /^\s*-?\d*$/.test(escaped) || isValidJson(escaped) ? escaped : `"${escapeAll(text)}"`

@@ -9,7 +9,8 @@ export type NatsConfig = Input<typeof Config.Encoded>
  * Publishes to a subject of a NATS JetStream stream.
  *
  * The user must be allowed to publish to `subject`, and to subscribe to `_INBOX.>`. It should also be allowed to
- * publish to `$JS.API.STREAM.MSG.GET.STREAM_NAME`, or a retried message can be stored twice.
+ * publish to `$JS.API.STREAM.MSG.GET.STREAM_NAME`, or a retried message can be stored twice. That can also happen if
+ * a stream with work-queue retention has already deleted the first copy.
  *
  * With a `tls://` URL, the sink connects only over TLS. The server's TLS option `handshake_first` is not supported.
  *

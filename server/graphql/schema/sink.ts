@@ -210,7 +210,7 @@ mutation("pauseSink", {
   type: SinkType,
   description:
     "Pauses a sink on all networks until `resumeSink`. Its matches become replayable dead letters, or wait in " +
-    "a durable buffer. `putSink` does not resume it.",
+    "a durable buffer. `putSink` does not resume it. A request that is already in flight may still arrive.",
   args: { id: arg.id({ description: "The sink's id." }) },
   resolve: ({ id }) => Resources.use((resources) => resources.pauseSink(id)),
 })
@@ -247,7 +247,7 @@ mutation("checkSink", {
   type: SinkCheckType,
   description:
     "Asks a sink's service whether it accepts the credentials, without posting. A broker is also asked whether the " +
-    "target exists. That does not always prove that posting works, so send a destination `testSink` too.",
+    "target exists. That does not always prove that posting works, so for a destination, also use `testSink`.",
   args: { id: arg.id({ description: "The sink's id." }) },
   resolve: ({ id }) => Resources.use((resources) => resources.checkSink(id)),
 })
