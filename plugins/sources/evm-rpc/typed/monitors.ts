@@ -29,6 +29,7 @@ const monitorOf = (kind: Selector["kind"], options: object) => {
  *
  * - Unnamed parameters are called `0`, `1` and so on, or `arg0`, `arg1` and so on if others have names.
  * - An indexed string, `bytes`, array or tuple arrives as its hash.
+ * - A factory's contract is watched from the transaction that announces it, so its constructor's logs can match.
  * - An ABI from a JSON file gives `unknown` arguments. A signature with a comment or with nested arrays of tuples can
  *   too, so write its ABI item instead.
  *
@@ -59,6 +60,9 @@ export const evmEvent = <const Options extends object>(
  * Defines a monitor of calls to a contract's functions. Its matches have `args` with the types of the function's
  * parameters. `function` is a signature, or several. With `abi`, it is a name or several, and may be spelt
  * `functionName`, as in viem.
+ *
+ * A top-level call has the same match ID at either `depth`. The IDs of inner calls do not depend on which method of
+ * tracing the node offers.
  *
  * @example
  * ```ts
@@ -137,7 +141,8 @@ export const evmBlock = <const Options extends object>(
  * function. Its matches have `reads` with the types of those values.
  *
  * For `ago` and `window`, a monitor keeps at most 100,000 values, counted as samples times members times reads. With
- * `each`, a member that leaves the set resolves its open alert with the reason `key_removed`.
+ * `each`, a member that leaves the set resolves its open alert with the reason `key_removed`. An edit of a read's
+ * `decimals` or `unit` ends no alert, because those keys only affect messages.
  *
  * @example
  * ```ts

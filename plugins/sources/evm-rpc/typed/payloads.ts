@@ -10,6 +10,7 @@ type Nullable<T> = { readonly [K in keyof T]: T[K] | null }
 type Block = {
   readonly number: number
   readonly hash: Hex
+  /** In seconds. Null if the node sends none. */
   readonly timestamp: number | null
 }
 
@@ -76,9 +77,11 @@ type ReadValue<Read> =
           : unknown
 
 /**
- * The values of a monitor's reads, by name. A function's read is null if the call reverts, the address has no code, or
- * the answer is above 1 MiB or does not decode. A read is also null if it refers to a field that the event lacks. A
- * storage slot of an address without code is zero.
+ * The values of a monitor's reads, by name. A function's read is null if the call reverts, the address has no code, a
+ * `view` function runs out of gas, or the answer is above 1 MiB or does not decode. A read is also null if it refers to
+ * a field that the event lacks, or to a block before the chain's first.
+ *
+ * A storage slot of an address without code is zero. A number that is too large for its declared type is not truncated.
  */
 type Reads<Written> = Flat<{ [Name in keyof Written]: ReadValue<Written[Name]> | null }>
 
@@ -171,6 +174,9 @@ export type EvmTransaction<Options = {}> = Flat<
  * - fees, their refunds and block rewards;
  * - native tokens that a rollup mints or burns, or that Arbitrum holds in escrow for a retryable ticket;
  * - validator withdrawals on Gnosis, which are paid in GNO.
+ *
+ * A transaction whose receipt has no status counts as successful. On ZKsync, a transaction only requests a payment. If
+ * its sender has no code, the request counts as paid even if the node gives no proof.
  */
 export type EvmNativeTransfer<Options = {}> = Flat<
   {
@@ -247,7 +253,10 @@ type Highest = {
 }
 
 type Window<Written> = {
-  /** For each integer that is read, its highest value in the window. It is null while the read is null. */
+  /**
+   * For each integer that is read, its highest value in the window. It is null while the read is null. A fall during an
+   * outage is reported after the outage.
+   */
   highest: PerInteger<Reads<Written>, Highest>
   /** For each integer that is read, its lowest value in the window. `rise` is how much higher it is now. */
   lowest: PerInteger<Reads<Written>, { value: bigint; rise: bigint; block: Block }>
@@ -363,6 +372,10 @@ export type EvmState<Options, Written = At<Options, "reads">> = Flat<
      *
      * A null between two values hides no change: if a read gives 98, reverts, and then gives 49, `previous` holds 98.
      * Only if the selector uses `announced_by` does it hold the null.
+     *
+     * If the selector includes `transaction` or uses `announced_by`, the deployment of a contract between two samples is
+     * usually no change, because `previous` then holds the values from the block of the deployment. This does not apply
+     * with `window` or `minted`.
      */
     previous: Flat<{ reads: Reads<Written>; block: Block }> | null
     block: Block

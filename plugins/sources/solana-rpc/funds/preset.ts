@@ -84,6 +84,10 @@ const STEP = { loss: "loss", before: "(balance - change)", after: "balance", hig
 
 const isWallet = ({ facts }: Inspected): boolean => facts.hasKey === true
 
+/**
+ * The preset that reports SOL and tokens leaving a wallet. Burning counts as a loss, so to burn a spam token without an
+ * alarm, delete its monitor first.
+ */
 export const fundsLeaving: Preset<Facts> = {
   name: "funds-leaving",
   description: "A wallet or token account loses a large part of its SOL or of a token.",
