@@ -21,7 +21,7 @@ export type HttpJsonSelector = Input<typeof Selector.Encoded>
  * If you change `id`, every element whose ID changes is `new` again. If `items` is an object, its keys are the default
  * IDs, and a field with the path `""` reads the value itself.
  *
- * A `list` whose items come in another order counts as changed, and so does a `string` that was `1.5` and is now `1.50`.
+ * A `list` whose items come in another order counts as changed, and so does a `string` that goes from `1.5` to `1.50`.
  * A field that you add to the selector causes no event until its value changes.
  *
  * The source follows no redirects, and reads a next page only at the origin of `url`. If a service alternates between

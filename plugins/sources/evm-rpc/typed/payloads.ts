@@ -373,9 +373,9 @@ export type EvmState<Options, Written = At<Options, "reads">> = Flat<
      * A null between two values hides no change: if a read gives 98, reverts, and then gives 49, `previous` holds 98.
      * Only if the selector uses `announced_by` does it hold the null.
      *
-     * If the selector includes `transaction` or uses `announced_by`, the deployment of a contract between two samples is
-     * usually no change, because `previous` then holds the values from the block of the deployment. This does not apply
-     * with `window` or `minted`.
+     * If the selector includes `transaction` or uses `announced_by`, the deployment of a contract between two samples
+     * is usually no change, because `previous` then holds the values from the block of the deployment. This does not
+     * apply with `window` or `minted`.
      */
     previous: Flat<{ reads: Reads<Written>; block: Block }> | null
     block: Block
