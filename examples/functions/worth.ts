@@ -3,7 +3,10 @@ import { evmFunction } from "blockwatcher/plugins/evm-rpc"
 
 type Prices = { coins: Record<string, { price: number; decimals: number }> }
 
-/** An amount of a token in whole dollars, at DefiLlama's price for the time of the block. */
+/**
+ * An amount of a token in whole dollars, at DefiLlama's price for the time of the block. Set `PRICES_URL` to
+ * `https://coins.llama.fi`.
+ */
 export default evmFunction({
   signature: "function worth(address token, uint256 amount) returns (uint256)",
   secrets: { url: "env:PRICES_URL" },

@@ -23,6 +23,7 @@ const TYPES: Readonly<Record<string, string>> = {
  */
 const RETRY_AFTER = "10 seconds"
 
+/** The console loads nothing from the internet. */
 const policy = (nonce: string): string =>
   [
     "default-src 'none'",

@@ -28,7 +28,7 @@ export const toMonitorInput = <D extends WithEnums>({ severity, gate, ...rest }:
 export const DISCARD = {
   required: false,
   defaultValue: false,
-  description: "Also drops its backlog and dead letters. A deleted monitor's waiting retractions are still sent.",
+  description: "Also drops its backlog and dead letters.",
 } as const
 
 export const MAX_PAGE = 1000

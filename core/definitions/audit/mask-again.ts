@@ -1,6 +1,7 @@
 /*
  * Masks the configs in audit entries again, because releases up to 0.7.0 stored the `Redacted` values of plugins, and 0.8.0
- * the hosts of such URLs.
+ * the hosts of such URLs. Earlier backups still hold those secrets, and so may the database's free space until
+ * `blockwatcher vacuum` has run.
  *
  * Only a config's plugin knows which of its keys are secret, and without it every value is masked. That is right for a
  * reader, but in the table it would erase the whole config. So a stored entry stays as it is until its plugin is loaded.

@@ -24,8 +24,8 @@ export interface DeleteCommands {
   /** Deletes a watch and its derived monitors. What they have matched is still delivered. */
   readonly deleteWatch: (id: string) => Delete
   /**
-   * Also deletes the network's items from the feed, and tells no reader. So wait until its last block is finalized, and
-   * your readers have all its items.
+   * Deletes a network and its items in the feed. Readers of the feed get no error, and no match is retracted afterwards.
+   * So wait until its last block is finalized, and your readers have all its items.
    */
   readonly deleteNetwork: (id: string, options?: { readonly discard?: boolean }) => Delete
   readonly deleteMonitor: (id: string, options?: { readonly discard?: boolean }) => Delete

@@ -49,13 +49,13 @@ export interface EventReader<R = never> {
   /**
    * Returns the next pages after a position, oldest first, within 30 s. It may return fewer or more than `limit`, but an
    * empty array means that there are none, at any later position. Throw if the server has deleted pages after the position.
-   * If there is a `latest`, it is only asked for positions below that.
+   * If you implement `latest`, this is called only with positions below the one that `latest` returned.
    */
   readonly after: (position: number, limit: number) => HookResult<ReadonlyArray<Page>, unknown, R>
   /**
-   * Returns the newest position that can gain no more events, or null while the stream is empty. Later pages wait. By
-   * default, it is the position of the last page. The network then cannot tell how far it is behind, and with `start: latest`
-   * it reads the whole stream once to find its end.
+   * Returns the newest position that can gain no more events, or null while the stream is empty. Later pages wait.
+   * Without this hook, the last page counts as the newest. The network then cannot tell how far it is behind, and with
+   * `start: latest` it reads the whole stream once to find its end.
    *
    * The network moves on to this position and does not come back. So if positions are seconds, return a second that is over,
    * and not the current one. Read it from the same server as `after`: the events that a lagging replica does not have yet

@@ -2,11 +2,11 @@
  * Notices a stream that was recreated, so that its positions have begun again. Its `latest` first falls, as that of a lagging
  * replica does. So when `latest` has risen again, the last page that was emitted must still have the same events.
  *
- * This needs a `latest`, no `corrections`, and a page at that position in the new stream. It can also miss a stream that was
- * recreated while the network was down.
- *
  * For example, a network has read up to position 10, and `latest` falls to 2. The network waits. When `latest` is 10 again,
  * it reads page 10. If that has other events, the new pages 1 to 10 were skipped, and the network is refused.
+ *
+ * The check needs a `latest`, no `corrections`, and a page at that position in the new stream. It can also miss a stream that was
+ * recreated while the network was down.
  *
  * The page and the outcome are records at the network's cursor, so they survive a restart, and a rewind deletes them.
  */

@@ -199,7 +199,9 @@ builder.objectField(NetworkType, "allNames", (t) =>
 builder.queryField("contracts", (t) =>
   t.field({
     type: ContractConnection,
-    description: "The addresses that monitors watch, without the members of lists and the children of factories.",
+    description:
+      "The addresses that monitors watch, without the members of lists, the children of factories, and addresses that " +
+      "appear only in a predicate or a contract read.",
     args: {
       network: t.arg.id({ required: false, description: "Only those of this network." }),
       watch: t.arg.id({ required: false, description: "Only the addresses of this watch." }),

@@ -165,7 +165,9 @@ export const MonitorInput = resourceMutations<MonitorDefinition>({
 mutation("deleteMonitor", {
   scope: "admin",
   type: "Boolean",
-  description: "Deletes a monitor. CONFLICT while it has undelivered matches, unless `discard` is set.",
+  description:
+    "Deletes a monitor. CONFLICT while it has undelivered matches, unless `discard` is set. Its waiting retractions " +
+    "are still sent, but `discard` drops those that are dead letters.",
   args: {
     id: arg.id({ description: "The monitor's id." }),
     discard: arg.boolean(DISCARD),

@@ -189,7 +189,8 @@ mutation("deleteNetwork", {
   type: "Boolean",
   description:
     "Deletes a network. CONFLICT while monitors use it. Also CONFLICT while it has a backlog, unless `discard` " +
-    "is set. Actions get no more retractions of its matches.",
+    "is set. Actions get no more retractions of its matches. Its unread feed items are deleted too, and subscribers " +
+    "get no error.",
   args: {
     id: arg.id({ description: "The network's id." }),
     discard: arg.boolean(DISCARD),

@@ -30,6 +30,7 @@ export interface WrittenReads<R1 = never, R2 = R1, R3 = R1> {
   readonly identify: (call: CallNode) => HookResult<string | number, unknown, R1>
   /** The number of the node's newest block. */
   readonly latest: (call: CallNode) => HookResult<number, unknown, R2>
+  /** Reads one block. If it throws, the next node is asked, and the block is never skipped. */
   readonly block: (call: CallNode, number: number) => HookResult<Block, unknown, R3>
 }
 

@@ -27,6 +27,7 @@ const monitorOf = (kind: Selector["kind"], options: object) => {
  * name selects all its overloads. Several signatures give a union, which you narrow by `name` or `signature`.
  * `address` may be a `Config`, such as `Config.String("TOKEN")`, which is read when the monitor is stored.
  *
+ * - TypeScript infers the types from the literal signature or ABI, so write it inline or declare it `as const`.
  * - Unnamed parameters are called `0`, `1` and so on, or `arg0`, `arg1` and so on if others have names.
  * - An indexed string, `bytes`, array or tuple arrives as its hash.
  * - A factory's contract is watched from the transaction that announces it, so its constructor's logs can match.
