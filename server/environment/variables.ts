@@ -79,7 +79,8 @@ export const VARIABLES = {
     page: "guides/deployment.md#run-a-cluster",
   },
   CLUSTER_LISTEN: {
-    meaning: "The `host:port` on which this server listens for the others, as behind a NAT gateway.",
+    meaning:
+      "The `host:port` on which this server listens for the others. Set it if the cluster address is that of a NAT gateway or proxy.",
     otherwise: "the cluster address",
   },
   CLUSTER_SECRET: {

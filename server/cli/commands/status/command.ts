@@ -24,7 +24,8 @@ export const status = Command.make(
 ).pipe(
   withHelp({
     summary: "Shows the networks, sinks, open alerts and faults.",
-    details: "It exits with 1 for a fault, or for an open alert that is not silenced.",
+    details:
+      "It exits with 1 for a fault, or for an open alert that is not silenced. To notice unacknowledged critical matches, or that no monitor is enabled, read --json.",
     examples: ["status"],
   }),
 )
