@@ -9,6 +9,7 @@ import { auditRestore, type Consequences, readConsequences, rereadingIn } from "
 import { haveActionsWrittenSince, wereRecordsLostSince, WOULD_WRITE_AGAIN } from "./credit-records.ts"
 import type { Database } from "./database.ts"
 import { attempt, isDamage, MaintenanceFailed } from "./error.ts"
+import { readUsedFeatures, type UsedFeatures } from "./features.ts"
 import { checksumHolds, isStandardInput, openablePath, workFile } from "./file.ts"
 import { continuesBackup, forgottenAfter, rolledBackAfter, wasRestoredSince } from "./lineage.ts"
 import { cancelAutoReplays, markRestored, resumeCursor, setCounter, startGeneration } from "./new-generation.ts"
@@ -49,6 +50,7 @@ export interface Restored extends Consequences {
   readonly cancelledReplays: number
   /** Whether the program's tables may have writes whose records are lost, so that deliveries to its actions are parked. */
   readonly losesRecords: boolean
+  readonly uses: UsedFeatures
   /** The file that holds the replaced database. */
   readonly keptAs: string | null
   /** An embedding program's tables that are in the backup and were not restored. */
@@ -146,6 +148,7 @@ const prepare = (native: Native, replaced: string | null, { file, mode, fixed, n
   const cancelledReplays = broughtBack.reduce((sum, { id }) => sum + runQueries(cancelAutoReplays(id)), 0)
   const hasOwners = column(native, "SELECT network FROM pipelines WHERE lease_owner IS NOT NULL").length > 0
   const consequences = readConsequences(native, replaced !== null, rereading, now)
+  const uses = readUsedFeatures(native, replaced !== null)
   auditRestore(native, { time: now, file: basename(file), mode, isNewGeneration }, consequences)
   // The owners in the backup are gone, and the next server need not wait for their leases.
   native.exec(`UPDATE pipelines SET epoch = epoch + 1, lease_owner = NULL, lease_until = 0;
@@ -159,12 +162,16 @@ const prepare = (native: Native, replaced: string | null, { file, mode, fixed, n
     ...consequences,
     webhooksWithoutResets: readWebhooksWithoutResets(native),
     cancelledReplays,
-    losesRecords: losesRecords && column(native, "SELECT 1 FROM blockwatcher_known_actions LIMIT 1").length > 0,
+    losesRecords: losesRecords && uses.actions,
+    uses,
     isUnsafeMove: hasOwners && takenOver === null && !isAllLost,
   }
 }
 
-/** Restores a backup. All work is done on a copy, and the database changes in one atomic step at the end. */
+/**
+ * Restores a backup of this or any earlier release. All work is done on a copy, and the database changes in one atomic step
+ * at the end. The work files and the copy of the replaced database are at the database's `workPlace`.
+ */
 export const restore = Effect.fnUntraced(function* (
   database: Database,
   file: string,

@@ -72,6 +72,44 @@ const REWIND_REPEATS =
 export const describeTime = (time: string): string =>
   `The backup's time is ${time}. Later changes may be missing from it.`
 
+function* describeLostChanges({ time, forgotten, uses }: Restored): Iterable<string> {
+  yield "  Resources, lists and the audit log are back to their state in the backup, so repeat any later changes."
+  if (uses.lists) {
+    // A block's timestamp can be earlier than the server's clock.
+    const since =
+      time === null ? "an earlier time as `since`" : `\`since: "${new Date(Date.parse(time) - 60_000).toISOString()}"\``
+    yield `  Addresses that were added later are no longer watched. Add them with changeList, and pass ${since} to find their past payments.`
+  }
+  yield "  If you rewound a network after the backup, repeat that rewind, or receivers may lack the matches that it retracted."
+  if (forgotten.length === 0) yield REWIND_REPEATS
+  yield '  Networks that were created after the backup start anew, so replace their start "latest" with a block before you start the server.'
+  yield "  They get no reset. Check all their matches at each receiver, for example with reconcile."
+}
+
+function* describeActions({ takenOver, losesRecords }: Restored): Iterable<string> {
+  yield '  Deliveries to actions that could repeat a provider call, such as a payout, are parked with the code "restored" until you retry or cancel them.'
+  if (takenOver === null) {
+    yield "  Events that your program emitted after the backup are gone. If its tables went back too, enter again the withdrawals that"
+    yield "  your provider has paid since, or the balances are too high."
+  }
+  if (losesRecords)
+    yield '  Your tables may have later credits. So without an event store of your own, all earlier deliveries to actions are parked with the code "records_lost".'
+}
+
+function* describeNewGeneration(restored: Restored): Iterable<string> {
+  const { takenOver, uses } = restored
+  yield "The backup does not know what was delivered after it was made, so the database starts a new generation:"
+  yield "  Later matches that are still canonical are delivered again, with the same match id and a new delivery id."
+  yield '  Later matches that a reorg has removed are not retracted. Sinks with "resets": true get a reset, which undoes them.'
+  if (takenOver === null) yield* describeLostChanges(restored)
+  if (uses.alerts) {
+    yield "  Alerts that fired after the backup may never be resolved. Before you start the server, close all open alerts at each receiver"
+    yield `  that gets no reset${takenOver === null ? "" : ", for the networks that read again"}. The server then sends again every alert that is firing.`
+  }
+  yield "  Feed subscribers get the error STALE_POSITION when they resume. Those that use `follow` get a reset instead, and continue."
+  if (uses.actions) yield* describeActions(restored)
+}
+
 /** What an operator must know after a restore, as lines. */
 export function* describeRestore(restored: Restored): Iterable<string> {
   const { time, networks, isNewGeneration, takenOver, keptAs, leftOut, forgotten, isUnsafeMove } = restored
@@ -104,26 +142,5 @@ export function* describeRestore(restored: Restored): Iterable<string> {
     yield "Warning: when this backup was made, the server was running or had not stopped cleanly. If it was running, ids would repeat:"
     yield "  before you start, move a new backup of the stopped server, or restore this one with --new-generation."
   }
-  if (!isNewGeneration) return
-  yield "The backup does not know what was delivered after it was made, so the database starts a new generation:"
-  yield "  Later matches that are still canonical are delivered again, with the same match id and a new delivery id."
-  yield '  Later matches that a reorg has removed are not retracted. Sinks with "resets": true get a reset, which undoes them.'
-  if (takenOver === null) {
-    // A block's timestamp can be earlier than the server's clock.
-    const since =
-      time === null ? "an earlier time as `since`" : `\`since: "${new Date(Date.parse(time) - 60_000).toISOString()}"\``
-    yield "  Resources, lists and the audit log are back to their state in the backup, so repeat any later changes."
-    yield `  Addresses that were added later are no longer watched. Add them with changeList, and pass ${since} to find their past payments.`
-    yield "  If you rewound a network after the backup, repeat that rewind, or receivers may lack the matches that it retracted."
-    if (forgotten.length === 0) yield REWIND_REPEATS
-    yield "  Networks that were created after the backup get no reset. Check all their matches at each receiver, for example with reconcile."
-  }
-  yield "  Alerts that fired after the backup may never be resolved. Before you start the server, close all open alerts at each receiver"
-  yield `  that gets no reset${takenOver === null ? "" : ", for the networks that read again"}. The server then sends again every alert that is firing.`
-  yield "  Feed subscribers get the error STALE_POSITION when they resume. Those that use `follow` get a reset instead, and continue."
-  yield '  Deliveries to actions that could repeat a provider call, such as a payout, are parked with the code "restored" until you retry or cancel them.'
-  yield "  Events that your program emitted after the backup are gone. If its tables went back too, enter again the withdrawals that"
-  yield "  your provider has paid since, or the balances are too high."
-  if (restored.losesRecords)
-    yield '  Your tables may have later credits. So without an event store of your own, all earlier deliveries to actions are parked with the code "records_lost".'
+  if (isNewGeneration) yield* describeNewGeneration(restored)
 }

@@ -1,8 +1,8 @@
 import { readFileSync, writeFileSync } from "node:fs"
 import { gunzipSync } from "node:zlib"
 import { assert, it } from "@effect/vitest"
-import { Context, Effect, Layer } from "effect"
-import { AuditLog, Blockwatcher } from "../../../../core/index.ts"
+import { Context, Effect, Layer, Schema } from "effect"
+import { Action, AuditLog, Blockwatcher, Match } from "../../../../core/index.ts"
 import { restore, type RestoreMode } from "../../../../core/storage/backup/restore.ts"
 import { describeRestore } from "../../../../server/cli/commands/maintenance/restore-report.ts"
 import { recorded } from "../../../released/releases.ts"
@@ -116,5 +116,59 @@ it.live("a new generation names the backfill and the pause that it ends, but no 
     assert.notInclude(report, "silence")
     const [checkpoint] = sql(file, "SELECT max(checkpoint_at) AS at FROM pipelines")
     assert.isAtLeast(Date.parse(/time is (\S+Z)/.exec(report)![1]!), Number(checkpoint!["at"]))
+  }),
+)
+
+const ADVICE = { actions: /payout/, withdrawals: /withdrawals/, lists: /changeList/, alerts: /close all open alerts/ }
+
+const credit = Action.make({ name: "credit", on: Match.of("all", Schema.Unknown), run: () => Effect.void })
+
+interface Program {
+  readonly name: string
+  readonly uses?: object
+  readonly actions?: Array<typeof credit>
+  readonly advice: Array<string>
+}
+
+const PLAIN: Program = { name: "only monitors", advice: [] }
+
+const PROGRAMS: ReadonlyArray<Program> = [
+  PLAIN,
+  {
+    name: "an action",
+    uses: { monitors: [allTransfers(["actions"])] },
+    actions: [credit],
+    advice: ["actions", "withdrawals"],
+  },
+  { name: "a list", uses: { lists: [{ id: "customers", values: ["a"] }] }, advice: ["lists"] },
+  {
+    name: "an alert",
+    uses: { monitors: [allTransfers([], { predicate: "value > 1", gate: { type: "edge" } })] },
+    advice: ["alerts"],
+  },
+]
+
+const runProgram = ({ storage }: TestDatabase, { uses, actions = [] }: Program) => {
+  const resources = { networks: inBackup.networks, monitors: [allTransfers([])], ...uses }
+  const plugins = [scriptedSource(new ScriptedFeed())]
+  return Effect.scoped(Layer.build(Blockwatcher.layer({ storage, plugins, resources, actions })))
+}
+
+const adviceOfRestore = Effect.fnUntraced(function* (database: TestDatabase, file: string) {
+  const report = [...describeRestore(yield* restore(database, file, "new-generation"))].join("\n")
+  return Object.entries(ADVICE).flatMap(([topic, words]) => (words.test(report) ? [topic] : []))
+})
+
+it.live.each(PROGRAMS)("a new generation gives only the advice for a program with $name", (program) =>
+  Effect.gen(function* () {
+    const database = onSqlite(yield* newPath)
+    yield* runProgram(database, PLAIN)
+    const before = yield* backUp(database)
+    yield* runProgram(database, program)
+    const expected = program.advice
+
+    assert.deepStrictEqual(yield* adviceOfRestore(onSqlite(yield* newPath), yield* backUp(database)), expected)
+    // Only the replaced database shows what the program has begun to use since this backup.
+    assert.deepStrictEqual(yield* adviceOfRestore(database, before), expected)
   }),
 )
