@@ -255,6 +255,7 @@ describe("blockwatcher dead-letters", () => {
       yield* waitForLetters(runtime, 5)
       const [heading, ...lines] = (yield* run("groups")).stdout.trimEnd().split("\n")
       assert.match(lines[0]!, /^3 +test +20\S+Z +20\S+Z +a:permanent: no$/)
+      assert.strictEqual(lines.at(-1), "  Fix the sink or its receiver, then replay.")
       a.accept()
       const replayed = yield* run("replay", "--group", lines[1]!.slice(heading!.indexOf("GROUP")))
       assert.strictEqual(replayed.stdout, "2 delivered, 0 failed, 0 skipped\n")

@@ -99,7 +99,10 @@ const makePlan = Effect.fnUntraced(function* (progress: RecheckProgress) {
     progress.addUnchecked({ from: Math.max(progress.from, watchedFrom), to, monitor, reason })
   }
   const watchedFrom = Math.min(progress.to + 1, ...reaches.map((reach) => reach.watchedFrom))
-  progress.advance(watchedFrom - 1, `these ${noun}s are before the effectiveFrom of every enabled monitor`)
+  progress.advance(
+    watchedFrom - 1,
+    `these ${noun}s are before the effectiveFrom of every enabled monitor; a backfill can match them`,
+  )
   progress.next = Math.max(progress.from, Math.min(progress.to + 1, ...reaches.map(({ from }) => from)))
   const checkedFrom = (from: number) => (from > progress.to ? null : Math.max(from, progress.from))
   const monitors = reaches.map(({ monitor, from }) => ({ id: monitor, checkedFrom: checkedFrom(from) }))

@@ -19,11 +19,13 @@ export interface Reach {
   readonly reason: string
 }
 
-const prunedText = (noun: PositionNoun): string =>
-  `the stored matches of these ${noun}s may have been pruned, so a missed match cannot be told from a delivered one; a larger journal depth keeps them longer`
+const BY_BACKTEST = "a backtest shows its matches, so that you can enter the missing ones at the receiver"
 
-const PRUNED_WINDOWS =
-  "earlier windows of its max_once gate may have been pruned, so a missed match cannot be told from one that the gate discarded"
+const prunedText = (noun: PositionNoun, hasGate: boolean): string =>
+  `the stored matches of these ${noun}s may have been pruned, so a missed match cannot be told from a delivered one; ` +
+  `${hasGate ? BY_BACKTEST : "reconcile shows what a ledger lacks, and a backfill can send it"}; a larger journal depth keeps them longer`
+
+const PRUNED_WINDOWS = `earlier windows of its max_once gate may have been pruned, so a missed match cannot be told from one that the gate discarded; ${BY_BACKTEST}`
 
 /** The first primary that a monitor has watched since it was last changed or enabled. */
 export const watchedFromOf = ({ effectiveFrom }: MonitorEntry): number =>
@@ -58,7 +60,7 @@ export const reachOf = (
   const watchedFrom = watchedFromOf(entry)
   const isInFeed = gate == null && !trims.some((trim) => trim.monitor === monitor && trim.kind === "match")
   const tracked = trackedOf(entry)
-  const reason = prunedText(tracked?.skipped.noun ?? "block")
+  const reason = prunedText(tracked?.skipped.noun ?? "block", gate != null)
   const isUnread = tracked !== undefined && wasNeverRead(tracked, range.from, range.to)
   if (isInFeed || isUnread || watchedFrom >= journalFrom) return { monitor, watchedFrom, from: watchedFrom, reason }
   return gate?.type !== "max_once"

@@ -1,4 +1,5 @@
 import { Link } from "wouter"
+import { LETTER_REMEDIES } from "../../../../../core/model/letter-remedies.ts"
 import { useHasScope } from "../../shell/caller.tsx"
 import { paths } from "../../shell/paths.ts"
 import { Facts } from "../../ui/page.tsx"
@@ -8,26 +9,6 @@ import { counted, formatInteger, Time, visible } from "../../ui/values.tsx"
 import { DiscardButton } from "./discard.tsx"
 import { JobButton } from "./job-panel.tsx"
 import { discardAll, type Group, replayAll, type Selection } from "./plans.ts"
-
-const MONITOR_FAILED =
-  "The monitor failed on these events, so they may not match. Correct it. A replay of the group then sends only the matches."
-
-/** What to do about a group of dead letters, by its code. */
-const REMEDIES: Readonly<Record<string, string>> = {
-  sink_down: "They are sent when the receiver recovers.",
-  behind_retraction: "Make the receiver accept retractions, then replay.",
-  transient: "Replay when the receiver has recovered.",
-  rate_limited: "Reduce the sink's load with a throttle or digests, then replay.",
-  too_large: "Shorten the sink's template or raise the receiver's limit, then replay.",
-  throttled: "The sink's throttle held them back. Replays are not throttled.",
-  sink_paused: "Resume the sink, then replay.",
-  sink_missing: "Create the sink again and resend, or correct the receiver and discard.",
-  unread_state:
-    "A read or a function failed, so these events may not match. Repair it. A replay of the group then sends only the matches.",
-  predicate: MONITOR_FAILED,
-  gate: MONITOR_FAILED,
-  permanent: "Fix the sink or its receiver, then replay.",
-}
 
 const contentOf = ({ count, canonical, retractions }: Group): string =>
   [
@@ -77,7 +58,7 @@ export const Groups = ({ filter, groups }: Selection) => {
             cell: (group) => (
               <>
                 <Link href={paths.deadLetters({ ...filter, group: group.id })}>{visible(group.cause)}</Link>
-                <p className="hint">{REMEDIES[group.code]}</p>
+                <p className="hint">{LETTER_REMEDIES[group.code]}</p>
               </>
             ),
           },
@@ -104,7 +85,7 @@ export const GroupFacts = ({ group }: { readonly group: Group }) => (
       items={[
         ["Cause", <strong key="cause">{visible(group.cause)}</strong>],
         ["Newest reason", group.reason !== group.cause && visible(group.reason)],
-        ["What to do", REMEDIES[group.code]],
+        ["What to do", LETTER_REMEDIES[group.code]],
         ["Sink", <SinkLink key="sink" {...group} />],
         ["Networks", group.networks.join(", ")],
         ["Content", contentOf(group)],

@@ -1,0 +1,21 @@
+/* What the console and the command `dead-letters groups` advise for each cause of a dead letter. */
+
+const MONITOR_FAILED =
+  "The monitor failed on these events, so they may not match. Correct it. A replay of the group then sends only the matches."
+
+/** What to do about a group of dead letters, by its code. */
+export const LETTER_REMEDIES: Readonly<Record<string, string>> = {
+  sink_down: "They are sent when the receiver recovers.",
+  behind_retraction: "Make the receiver accept retractions, then replay.",
+  transient: "Replay when the receiver has recovered.",
+  rate_limited: "Reduce the sink's load with a throttle or digests, then replay.",
+  too_large: "Shorten the sink's template or raise the receiver's limit, then replay.",
+  throttled: "The sink's throttle held them back. Replays are not throttled.",
+  sink_paused: "Resume the sink, then replay.",
+  sink_missing: "Create the sink again and resend, or correct the receiver and discard.",
+  unread_state:
+    "A read or a function failed, so these events may not match. Repair it. A replay of the group then sends only the matches.",
+  predicate: MONITOR_FAILED,
+  gate: MONITOR_FAILED,
+  permanent: "Fix the sink or its receiver, then replay.",
+}
