@@ -66,7 +66,7 @@ it.live(
       assert.deepStrictEqual(yield* amounts, [400, 75, 60, 5])
 
       yield* moved.stop
-      assert.include(yield* run(command("--new-generation"), { env }), "starts a new generation")
+      assert.include(yield* run(command("recovered.db"), { env }), "starts a new generation")
     }),
   400_000,
 )

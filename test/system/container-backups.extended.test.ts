@@ -7,7 +7,6 @@ import { parse, parseAllDocuments } from "yaml"
 import { checksumHolds } from "../../core/storage/backup/file.ts"
 import { restore } from "../../core/storage/backup/restore.ts"
 import { backUp, migrated, onPostgres, onSqlite, sql } from "../core/storage/backup/databases.ts"
-import { codeBlocks } from "../support/code-blocks.ts"
 import { BIN, launchNode, temporaryFolder } from "../support/process.ts"
 import { newDatabase } from "../support/shared-postgres.ts"
 
@@ -39,20 +38,21 @@ const run = Effect.fnUntraced(function* (host: string, url: string, script: stri
   return { code: yield* ended, ...output, left: [...readdirSync(data), ...readdirSync(tmp)] }
 })
 
+const read = (name: string) => readFileSync(join(import.meta.dirname, "../../deploy", name), "utf8")
+
 const monitorsIn = (file: string) => sql(file, "SELECT id FROM monitors ORDER BY id")
 
 it.live.each([
-  ["docker compose", /^docker compose (exec -T blockwatcher|run --rm -T) blockwatcher/gm, "/data"],
-  ["kubectl", /^kubectl exec (-i )?\S+ -- blockwatcher/gm, "/tmp"],
-] as const)("the manual's steps for %s back up and restore", ([tool, inContainer, writable]) =>
+  ["compose", "docker compose", /^ *docker compose (exec -T blockwatcher|run --rm -T) blockwatcher/gm, "/data"],
+  ["kubernetes", "kubectl", /^ *kubectl exec (-i )?\S+ -- blockwatcher/gm, "/tmp"],
+] as const)("the scripts for %s back up and restore", ([platform, tool, inContainer, writable]) =>
   Effect.gen(function* () {
     const host = yield* temporaryFolder
     const url = yield* newDatabase
     const original = yield* migrated
     yield* restore(onPostgres(url), original, "move")
-    const script = codeBlocks("sh")
-      .filter(({ place, code }) => place.startsWith("docs/reference/backups.md") && code.includes(tool))
-      .flatMap(({ code }) => code.replaceAll(inContainer, "CONTAINER").split("\n"))
+    const script = [read(`backup-${platform}.sh`), read(`restore-${platform}.sh`)]
+      .flatMap((code) => code.replaceAll(inContainer, "CONTAINER").split("\n"))
       .filter((line) => !line.startsWith(tool))
     // The warning about this variable must stay out of the backup.
     script.unshift("export BLOCKWATCHER_PROT=1")
@@ -71,11 +71,13 @@ it.live.each([
     const replaced = readFileSync(join(host, "replaced.backup"))
     assert.notInclude((yield* run(host, url, script.join("\n"), writable)).stdout, "Restored")
     assert.isTrue(replaced.equals(readFileSync(join(host, "replaced.backup"))))
+
+    const intoEmpty = `SKIP_COPY=1\n${script.slice(script.lastIndexOf("#!/bin/sh")).join("\n")}`
+    assert.include((yield* run(host, yield* newDatabase, intoEmpty, writable)).stdout, "Restored")
   }),
 )
 
 it("the maintenance pod has the server's image, secrets and restrictions", () => {
-  const read = (name: string) => readFileSync(join(import.meta.dirname, "../../deploy", name), "utf8")
   const [server] = parseAllDocuments(read("kubernetes.yaml"))[0]!.toJS().spec.template.spec.containers
   const [{ image, envFrom, securityContext }] = parse(read("kubernetes-maintenance.yaml")).spec.containers
   assert.deepInclude(server, { image, envFrom, securityContext })

@@ -32,8 +32,8 @@ const readSteps = () =>
     ["Restore", [STOP, ...commandsOf("guides/backups.md", "restore nightly.db"), START]],
     ["Move", [STOP, ...commandsOf("guides/backups.md", "--move"), START]],
     ["Upgrading", [...commandsOf("guides/upgrading.md", "npm install"), START]],
-    ["Return to the data from before the upgrade", [STOP, ...commandsOf("reference/backups.md", "rollback"), START]],
     ["Rotate a secret", commandsOf("reference/configuration.md", "NEW_SECRET")],
+    ["Return to the data from before the upgrade", [STOP, ...commandsOf("guides/backups.md", "rollback"), START]],
     // The guides give these steps in sentences.
     ["Start", ["blockwatcher check", "systemctl start blockwatcher"]],
     ["Disk space", ["systemctl stop blockwatcher", "blockwatcher vacuum", "systemctl start blockwatcher"]],

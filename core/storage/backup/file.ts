@@ -1,6 +1,7 @@
 /*
  * A backup is an SQLite database, whichever database it was made from, followed by a line with its SHA-256. SQLite
- * ignores bytes after the last page, so any SQLite tool can read it.
+ * ignores bytes after the last page, so any SQLite tool can read it. In the backup of an SQLite database, deleted matches
+ * can survive in unused pages, but deleted definitions cannot.
  */
 import { Effect, Result } from "effect"
 import { createHash } from "node:crypto"

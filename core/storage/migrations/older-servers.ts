@@ -1,6 +1,9 @@
 /*
  * Keeps an upgrade from changing the tables under a server of an older release. Such a server would not notice. It would
  * keep its networks, run them without the monitors that it does not understand, and misread the deliveries of its actions.
+ *
+ * It sees any process that runs a network or has an action, and on PostgreSQL also standbys. It cannot see a frozen process,
+ * or one that only emits events or serves the API. After a crash on another machine, it waits until the signs have expired.
  */
 import { setTimeout } from "node:timers/promises"
 import { Effect } from "effect"
