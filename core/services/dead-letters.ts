@@ -92,7 +92,16 @@ export class DeadLetters extends Context.Service<
      * Sends a dead letter again with its sink's current config and full retries, and removes it on success. Replays run
      * one at a time per network and sink, alongside normal deliveries. `Conflict` while the sink is unavailable.
      * An event on which a read, the predicate or the gate failed is judged anew for all its sinks, and sent only if it
-     * matches. `sendUnjudged` sends it as it is.
+     * matches. `sendUnjudged` sends it as it is, with null for whatever could not be read, and so do all later replays. If
+     * the source cannot read the past, that is the only way to replay such an event.
+     *
+     * Such an event is too late for an `edge` or `absence` gate that has since seen a later event with its key, or whose
+     * monitor now matches something else. An `absence` gate ignores it. An `edge` gate sends it as a plain match, unless the
+     * monitor is unchanged and the key's alert is firing.
+     *
+     * A replay ignores the sink's `throttle` and `aggregate`. It keeps the delivery id, so a receiver that caches responses
+     * must add the header `blockwatcher-attempt` to its key. If a crash interrupts it, the dead letter remains, although the
+     * match may have arrived.
      */
     readonly replay: (
       id: string,

@@ -116,6 +116,17 @@ export class Resources extends Context.Service<
        * Starts a durable job that reads past blocks for one monitor, and sends its sinks the matches that they provably
        * lack. It returns once the job is stored, and `backfills` shows its progress.
        *
+       * The job goes no further than the last block that the network has read, waits while the network is paused, and lets new
+       * matches go first. It fails if you disable the monitor, change what it matches, or delete one of the sinks.
+       *
+       * It scans with the current members of lists. For a monitor without a gate, a removed value still matches in the blocks
+       * that it kept at its removal, back to where the monitor began using the list. In older blocks, a value that was removed
+       * without `afterHead` counts as never listed, except that a payment monitor still excludes a former own wallet.
+       *
+       * A monitor with a gate or a `state` selector is scanned only before its `effectiveFrom`. The gate starts with no memory,
+       * and alerts that still fire at the end resolve with the reason `backfill_ended`. For later blocks, only stored matches
+       * are sent. With both a `state` selector and an `absence` gate, the job waits for the live monitor's first sample.
+       *
        * @example
        * ```ts
        * import { Effect } from "effect"
@@ -129,7 +140,11 @@ export class Resources extends Context.Service<
        */
       readonly backfillMonitor: BackfillCommands["backfillMonitor"]
       readonly cancelBackfill: BackfillCommands["cancelBackfill"]
-      /** Pauses a network, also across restarts. It stops reading and delivering, and keeps its backlog. */
+      /**
+       * Pauses a network, also across restarts. It stops reading and delivering, and keeps its backlog. Retractions, replayed
+       * dead letters, repeats to Alertmanager and the resolutions of an edited monitor's alerts are still sent, unless you
+       * pause the sink too. Actions keep running what is already queued for them.
+       */
       readonly pauseNetwork: (id: string) => Change<NetworkView>
       /** Resumes a paused network, or restarts a FAILED one. */
       readonly resumeNetwork: (id: string, options?: ResumeOptions) => Change<NetworkView>

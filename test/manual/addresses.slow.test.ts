@@ -124,6 +124,6 @@ it.live("a deposit is seen at once, and confirmed 12 blocks later", () =>
     yield* waitForDeposits()
     yield* chain.mineTo(212)
     yield* waitForDeposits("alice 400000000")
-    assertShows(yield* psql(statuses), shown("| confirmed"))
+    assertShows(yield* psql(statuses), "400000000 | confirmed")
   }),
 )

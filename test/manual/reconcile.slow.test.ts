@@ -7,6 +7,14 @@ import { ADD_CAROL, makeDepositService, usdc } from "./support/deposit-service.t
 import { pageBlocks } from "./support/page-blocks.ts"
 
 const PAGE = "docs/guides/reconcile.md"
+
+const WRONG_AMOUNT = `
+These rows differ from their payments. Correct them yourself.
+  wrong e34f7976…
+    57000000 (0xa0b8…eb48) to 0x3c44…93bc in block 213
+    as the match 0713f510…
+    line 5: the chain has amount 75000000`
+
 const { command, shown } = pageBlocks(PAGE)
 
 /** One of the page's `reconcile` commands, without its grace period. */
@@ -43,7 +51,7 @@ it.live("reconcile finds a missing and a wrong credit, and passes once they are 
     yield* waitForDeposits(...credited, "carol 60000000")
 
     yield* query("update deposits set amount = 57000000 where customer = 'bob'")
-    assertShows(yield* run(reconcile("--rows"), { exitCode: 1 }), shown("These rows differ"))
+    assertShows(yield* run(reconcile("--rows"), { exitCode: 1 }), WRONG_AMOUNT)
     yield* query("update deposits set amount = 75000000 where customer = 'bob'")
     assertShows(yield* run(reconcile("--rows")), shown("The ledger equals"))
     assert.include(yield* run(replaced(reconcile("--rows"), ", amount", ""), { exitCode: 1 }), "no `amount`")
@@ -77,7 +85,7 @@ it.live("a replay runs the predicate again, by id and by group", () =>
     const letters = yield* run("npx blockwatcher dead-letters list")
     yield* run(`npx blockwatcher dead-letters replay ${/^(\S+) .* unjudged /m.exec(letters)![1]}`, { exitCode: 1 })
 
-    const [listGroups, replayGroup] = command("--group").split("\n")
+    const [listGroups, replayGroup] = pageBlocks("docs/reference/repairs.md").command("--group").split("\n")
     const groups = yield* run(`${listGroups} --json`)
     const [{ id }] = (JSON.parse(groups) as { groups: [{ id: string }] }).groups
     assert.include(yield* run(replaced(replayGroup!, "GROUP", '"$GROUP"'), { env: { GROUP: id } }), "1 do not")

@@ -24,12 +24,17 @@ export interface BackfillOptions {
   readonly until?: number | undefined
   /** In place of `from` and `to`: the newest confirmed primaries, as a number or a duration such as `"7d"`. */
   readonly last?: number | string | undefined
-  /** The only sinks that get its matches. Without any, they appear only in the feed. */
+  /**
+   * The only sinks that get its matches, regardless of routes and silences. Without any, they appear only in the feed. After
+   * a reorg or rewind, the network rereads blocks only for the monitor's usual sinks, so repeat the backfill for any other.
+   */
   readonly sinks?: ReadonlyArray<string>
   /**
    * Also sends the standing matches that the sinks have already got, under their own delivery ids, and the retractions
    * of the range. It is for a receiver that has lost them, and ignores what it has. Without `from`, it sends nothing new
    * from before the network's start.
+   *
+   * It is not for actions or destinations. A broker or proxy that still remembers a delivery id drops the repeat.
    */
   readonly again?: boolean | undefined
   /** Also sends the matches that a sink may have under the same id. Only for receivers that recognise a match by its `id`. */

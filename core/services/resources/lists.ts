@@ -36,16 +36,34 @@ export interface ListSummary {
 const ListEdit = Schema.Struct({
   add: Schema.optional(ListValues),
   remove: Schema.optional(ListValues),
-  /** The added values also count for the events from this time on. */
+  /**
+   * The added values also count for the events from this time on, even if they were already listed. Their matches are
+   * delivered in the background, once each and out of chain order. A match that a sink may already have is not sent, and a
+   * fault shows the backfill that sends it.
+   *
+   * It uses each monitor's current definition, and skips disabled monitors, `state` selectors and pending transactions. It
+   * reaches back only to the network's start, or for an `edge` or `absence` gate to the monitor's `effectiveFrom`.
+   */
   since: Schema.optional(
     Schema.Date.check(Schema.makeFilter((date) => date.getTime() >= 0 || "expected a time after 1970")),
   ),
   /**
    * With true, the whole change counts only after each network's current head. With false, it counts in all unread blocks.
    * The default is like false, except that a payment monitor's removed recipients and senders keep the blocks already mined.
+   * A blocked sender counts as a sender, so remove one with false if you want their waiting payments.
+   *
+   * With true, the call fails if no node tells the head. If the head is block 100, a removed address counts through block
+   * 100, and an added one from 101. Restarts, reorgs, rewinds and backfills keep that boundary. Queries of the list, pending
+   * transactions, `http-json` sources and `absence` gates still see the change at once.
    */
   afterHead: Schema.optional(Schema.Boolean),
-  /** A list that the removed values join in the same block. It needs `afterHead`. */
+  /**
+   * A list that the removed values join in the same block. It needs `afterHead`.
+   *
+   * If you move an address with two calls instead, a payment that is read between them counts for both lists or for neither,
+   * and a later backfill credits both. Across two networks, giving `afterHead` to only one of the calls can credit a waiting
+   * deposit twice.
+   */
   moveTo: Schema.optional(ResourceId),
 })
 /** The values that `Resources.changeList` adds to a list and removes from it, and from when the change counts. */
@@ -63,6 +81,14 @@ export interface ListCommands {
   }
   /**
    * Adds values to a list and removes others, in one transaction. It is safe to repeat.
+   *
+   * If a payment monitor uses the list, the call waits up to 5 seconds for the chain's head, up to which a removed address
+   * still counts. Without an answer it succeeds, and the times of the blocks decide later. The address may then count for
+   * about two seconds too long, or six blocks on Bitcoin.
+   *
+   * If a reorg or rewind makes a network reread blocks from before the change, an added value matches in all of them, and a
+   * removed value in those before its removal. While a network catches up, an `absence` gate can report an added value as
+   * silent.
    *
    * @example
    * ```ts

@@ -57,7 +57,12 @@ export const hasNodeUrl = Schema.makeFilter((config: { readonly url?: unknown; r
 export const pollIntervalField = (byDefault: number) =>
   between(10, 3_600_000).pipe(orElse(byDefault)).annotateKey({ description: "The time between polls, in ms." })
 
-/** The last checkpoint of a deleted network, as it was logged. */
+/**
+ * The last checkpoint of a deleted network, as it was logged. It continues that network on a server with another database.
+ * Pause the old network, delete its monitors and then the network, and copy the object from the log into the new `start`.
+ * Create all the monitors together, once the checkpoint's block is finalized: the new network cannot retract the old one's
+ * matches, and a backfill there sends them again.
+ */
 export interface Checkpoint extends Cursor {
   readonly hash?: string
 }
@@ -65,6 +70,10 @@ export interface Checkpoint extends Cursor {
 /**
  * Where a new network begins to read: a block number, `"latest"`, `"latest-N"`, `"earliest"`, or the last checkpoint of
  * a deleted network.
+ *
+ * Old blocks are read with today's monitors. A payment monitor gets its lists' earlier members from the other networks of
+ * the chain. If there is none, as in a new database, today's members count in all blocks, so the old transfers of a former
+ * own wallet look like deposits.
  */
 export type Start = number | string | Checkpoint
 

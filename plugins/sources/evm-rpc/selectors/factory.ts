@@ -13,6 +13,11 @@ const expectedStart = { message: "expected the number of a block" }
 /**
  * A contract that creates others and announces their addresses in an event. `start` is the first block to scan for
  * them. Only a stored monitor may lack it, and then scans from the network's first block.
+ *
+ * `address` and the values of `args` can be lists. A contract is then watched for as long as its factory, or its value for
+ * that argument, is listed. So adding a token also watches the pools that were created for it since `start`. An event
+ * matches once, even if several factories announced its contract. Each factory adds work to every batch of blocks, so list
+ * at most a few hundred.
  */
 export const Factory = Schema.Struct({
   address: Addresses.annotateKey({ description: "The factory's address, several or a list." }),
