@@ -143,7 +143,7 @@ const PROGRAMS: ReadonlyArray<Program> = [
   { name: "a list", uses: { lists: [{ id: "customers", values: ["a"] }] }, advice: ["lists"] },
   {
     name: "an alert",
-    uses: { monitors: [allTransfers([], { predicate: "value > 1", gate: { type: "edge" } })] },
+    uses: { monitors: [allTransfers([], { predicate: "args.value > 1", gate: { type: "edge" } })] },
     advice: ["alerts"],
   },
 ]
