@@ -187,7 +187,7 @@ export class Intake<E> {
    */
   requeue(items: ReadonlyArray<WorkItem>): void {
     if (this.#isClosed) return
-    this.#requeued.push(...items)
+    for (const item of items) this.#requeued.push(item)
     this.#arrived.openUnsafe()
   }
 
@@ -358,7 +358,7 @@ export class Intake<E> {
     this.#requeued = []
 
     const units = toUnits(missed)
-    this.#units.unshift(...units)
+    this.#units = [...units, ...this.#units]
     this.#rows += missed.length
     for (const unit of units) this.#bytes += bytesOf(unit)
   }

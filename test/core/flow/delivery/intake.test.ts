@@ -133,6 +133,12 @@ describe("what a worker takes its rows from", () => {
     }),
   )
 
+  it("accepts more requeued rows than a call can have arguments", () => {
+    const intake = new Table().intake("enqueued")
+    intake.requeue(range(1, 200_000).map((seq) => undeliveredItem(seq, { kind: "retracted" })))
+    assert.strictEqual(intake.take(Infinity).length, 200_000)
+  })
+
   it.effect("brings an urgent row forward from the database, and keeps the order of the others", () =>
     Effect.gen(function* () {
       const table = new Table()
