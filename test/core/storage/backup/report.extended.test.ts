@@ -141,6 +141,7 @@ const PROGRAMS: ReadonlyArray<Program> = [
     advice: ["actions", "withdrawals"],
   },
   { name: "a list", uses: { lists: [{ id: "customers", values: ["a"] }] }, advice: ["lists"] },
+  { name: "a list that is still empty", uses: { lists: [{ id: "customers", values: [] }] }, advice: ["lists"] },
   {
     name: "an alert",
     uses: { monitors: [allTransfers([], { predicate: "args.value > 1", gate: { type: "edge" } })] },
