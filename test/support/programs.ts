@@ -158,7 +158,7 @@ export const PROGRAMS = {
     "rxjs@7.8.2",
   ]),
   // Another version than the one in package.json.
-  "mikro-orm-other": npmPackage("@mikro-orm/core", "7.2.16"),
+  "mikro-orm-other": npmPackage("@mikro-orm/core", "7.2.1"),
   jest: npmPackage("jest", "30.5.2"),
   express: npmPackage("express", "5.3.0"),
   fastify: npmPackageWith("fastify", "5.12.10", ["@fastify/middie@9.3.9", "@fastify/websocket@11.3.8"]),
