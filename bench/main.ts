@@ -87,7 +87,7 @@ const WORKLOADS = [
   "actions",
   "deposits",
   "batches",
-  "reorganisation",
+  "reorg",
   "following",
   "solana",
   "cost",
@@ -330,8 +330,8 @@ try {
     console.error("a chain that grows")
     console.log(reportLive(await live(true), await live(false), POLL_MS))
   }
-  if (isChosen("reorganisation", "following")) {
-    console.error("reorganisations, and chains at a steady pace")
+  if (isChosen("reorg", "following")) {
+    console.error("reorgs, and chains at a steady pace")
     console.log(reportFollowing(await runContender<Following>("following", { folder } satisfies FollowingTask)))
   }
 } finally {

@@ -53,11 +53,11 @@ const costRow = ({ blockMs, socket, confirmations, requests, calls, logCalls, de
   return `${row(name, ...counts, delay.toFixed(0))}   ${bounds}`
 }
 
-/** Renders how fast a reorganisation reaches the webhook, and what following a chain costs. */
+/** Renders how fast a reorg reaches the webhook, and what following a chain costs. */
 export const reportFollowing = ({ costs, retracted, replaced, load }: Following): string =>
   [
     "",
-    row(`reorganisation: ms after a reorganisation (load ${load.toFixed(1)})`, "median", "99 %"),
+    row(`reorg: ms after a reorg (load ${load.toFixed(1)})`, "median", "99 %"),
     `${timesRow("    last retraction", retracted)}   ${atMost(quantile(retracted, 0.5), 100)}`,
     `${timesRow("    last replacement", replaced)}   ${atMost(quantile(replaced, 0.5), 150)}`,
     "",

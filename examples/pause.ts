@@ -14,7 +14,7 @@ const events = ["event Transfer(address indexed from, address indexed to, uint v
 const predicate = "name == 'Unpaused' || args.value > units('1000000', 6)"
 const place = () => p.bigint("number")
 // The places in the chain of the last alarm, of the last unpause, and of the unpause that the last request followed.
-// Places only rise, so if a reorganisation moves an unpause to an earlier block, only alarms after its first place count.
+// Places only rise, so if a reorg moves an unpause to an earlier block, only alarms after its first place count.
 const places = { alarm: place(), unpause: place(), answered: place(), version: p.integer().version() }
 const Breaker = defineEntity({ name: "Breaker", properties: { id: p.text().primary(), ...places } })
 const Tripped = EventType.make({ name: "tripped", version: 1, schema: Schema.Null })

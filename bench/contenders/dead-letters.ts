@@ -60,7 +60,7 @@ const fill = Effect.fnUntraced(function* (letters: number) {
     const outcomes = rows.map(({ seq }) => ({ seq, state: "dead", attempts: 8, reason: "transient: down" }) as const)
     yield* storage.settle(owner, { outcomes, offered: [] })
   }
-  // A reorganisation retracts the newer half, and the retractions become dead letters too.
+  // A reorg retracts the newer half, and the retractions become dead letters too.
   yield* storage.invalidate(owner, { from: { primary: letters / 2, secondary: 0 }, cause: "a fork" })
   while (!(yield* storage.retract(owner, GROUP)).done) continue
   for (const sink of yield* storage.owedSinks("net")) {

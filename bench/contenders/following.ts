@@ -12,7 +12,7 @@ import { addressOf, transfer } from "../../server/devnet/simulated/transfer.ts"
 import { contend } from "../contender.ts"
 import { monitor, startRuntime } from "../runtime.ts"
 
-/** Follows simulated nodes in real time with default settings: what it costs, and how fast reorganisations reach a webhook. */
+/** Follows simulated nodes in real time with default settings: what it costs, and how fast reorgs reach a webhook. */
 export interface FollowingTask {
   readonly folder: string
 }
@@ -35,7 +35,7 @@ export interface Cost extends Steady {
 
 export interface Following {
   readonly costs: ReadonlyArray<Cost>
-  /** From each reorganisation to its last retraction and its last replacement, in ms. */
+  /** From each reorg to its last retraction and its last replacement, in ms. */
   readonly retracted: ReadonlyArray<number>
   readonly replaced: ReadonlyArray<number>
   readonly load: number
@@ -130,7 +130,7 @@ const measureCost = Effect.fnUntraced(function* (database: string, steady: Stead
   return { ...steady, ...counted, delays } satisfies Cost
 }, Effect.scoped)
 
-const measureReorganisations = Effect.fnUntraced(function* (database: string) {
+const measureReorgs = Effect.fnUntraced(function* (database: string) {
   const { count, depth, matchesPerBlock } = REORGANISATIONS
   const logs = Array.from({ length: matchesPerBlock }, (_, i) => transfer(1, 2, 3, i))
   const matches = depth * matchesPerBlock
@@ -154,14 +154,14 @@ const measureReorganisations = Effect.fnUntraced(function* (database: string) {
 }, Effect.scoped)
 
 const measure = Effect.fnUntraced(function* ({ folder }: FollowingTask) {
-  const reorganisations = yield* measureReorganisations(join(folder, "reorganisations.db"))
+  const reorgs = yield* measureReorgs(join(folder, "reorgs.db"))
   const chains = [12_000, 200].flatMap((blockMs) =>
     [true, false].flatMap((socket) => [0, 12].map((confirmations): Steady => ({ blockMs, socket, confirmations }))),
   )
   const costs = yield* Effect.forEach(chains, (steady, i) => measureCost(join(folder, `steady-${i}.db`), steady), {
     concurrency: "unbounded",
   })
-  return { ...reorganisations, costs } satisfies Following
+  return { ...reorgs, costs } satisfies Following
 })
 
 await contend((task: FollowingTask) => Effect.runPromise(measure(task)))

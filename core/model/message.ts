@@ -58,7 +58,7 @@ export interface Message {
   /** Set if the match is an update that only tells how its alert goes on. It belongs to the incident of that alert. */
   readonly isProgress?: boolean
   readonly retracted: boolean
-  /** Set if the match is retracted and its source is no chain. Otherwise a reorganisation has removed it. */
+  /** Set if the match is retracted and its source is no chain. Otherwise a reorg has removed it. */
   readonly removedBy?: "correction"
   /** Whether `testSink` made it up. Its title and text say so too. */
   readonly test: boolean

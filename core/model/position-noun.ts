@@ -1,4 +1,4 @@
-/* Texts speak of blocks and reorganisations for a chain, and of positions and corrections for any other source. */
+/* Texts speak of blocks and reorgs for a chain, and of positions and corrections for any other source. */
 
 export type PositionNoun = "block" | "position"
 

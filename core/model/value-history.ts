@@ -119,7 +119,7 @@ const outline = (points: ReadonlyArray<Point>): ReadonlyArray<Point> => {
 
 const thinPoints = (points: Array<Point>, limit: number, detail: Detail): Array<Point> => {
   if (points.length <= limit) return points
-  // The newest stay whole, because a reorganisation may remove the extreme that would stand for them.
+  // The newest stay whole, because a reorg may remove the extreme that would stand for them.
   const whole = points.slice(-Math.ceil(limit / 8))
   let older = points.slice(0, -whole.length)
   const first = points[0]![1]

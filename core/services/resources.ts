@@ -107,7 +107,7 @@ export class Resources extends Context.Service<
       readonly leftovers: Effect.Effect<ReadonlyArray<Leftover>>
       /** The incidents that no sink can end any more. `resumeSink`, or `deleteSink` for a deleted sink, forgets them. */
       readonly strandedIncidents: Effect.Effect<ReadonlyArray<StrandedIncidents>, StorageError>
-      /** The reorganisations that went deeper than the journal. A rewind, or `resumeNetwork` with `endJournalGap`, ends them. */
+      /** The reorgs that went deeper than the journal. A rewind, or `resumeNetwork` with `endJournalGap`, ends them. */
       readonly journalGaps: Effect.Effect<ReadonlyArray<JournalGap>, StorageError>
       readonly checkSink: SinkTrials["checkSink"]
       readonly testSink: SinkTrials["testSink"]
@@ -149,7 +149,7 @@ export class Resources extends Context.Service<
       /** Resumes a paused network, or restarts a FAILED one. */
       readonly resumeNetwork: (id: string, options?: ResumeOptions) => Change<NetworkView>
       /**
-       * Rolls back everything after a cursor, like a reorganisation: retracts the stored matches, then reads
+       * Rolls back everything after a cursor, like a reorg: retracts the stored matches, then reads
        * again from there (or stays paused). The cursor must not be after the checkpoint. It may be before the start only
        * with `moveStart`, or if the node has lost its chain. The result's `warning` and the log have the warnings of
        * `previewRewind`, such as that a payout may be repeated.

@@ -54,7 +54,7 @@ export const removeHits = (em: EntityManager, monitor: string): Promise<void> =>
 
 /**
  * Resets a monitor's gate. Held hits are removed. Hits that were consumed or opened a window stop counting, even if the
- * old revision is restored. Their rows stay as long as a reorganisation may retract their emission.
+ * old revision is restored. Their rows stay as long as a reorg may retract their emission.
  */
 export const dropHits = (em: EntityManager, monitor: string): Promise<void> =>
   inChunks(em, { monitor, revision: { $gt: NONE } }, async (hits) => {

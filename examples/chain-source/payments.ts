@@ -117,7 +117,7 @@ export default SourcePlugin.make({
         const step = Effect.gen(function* () {
           const head = yield* latest
           yield* run.head(endOf(head))
-          // A lower head alone is no reorganisation: the node may be syncing.
+          // A lower head alone is no reorg: the node may be syncing.
           const replaced = yield* oldestReplaced(anchors.filter(({ primary }) => primary <= head))
           if (replaced !== null)
             return { _tag: "Invalidated", from: endOf(replaced - 1), cause: `block ${replaced} was replaced` } as const

@@ -25,7 +25,7 @@ const reporting = Layer.effectDiscard(
 )
 
 const program = Effect.gen(function* () {
-  // A chain in memory, with a block every 300 ms and a reorganisation every 10 to 30 seconds.
+  // A chain in memory, with a block every 300 ms and a reorg every 10 to 30 seconds.
   const { urls, token } = yield* startSimulatedDevnet({ faults: "none", seed: 1, blockMs: 300 })
   const bank = yield* runBank(join(folder, "bank.db"))
   yield* Effect.logInfo(`the bank is at ${bank}, which lists its bookings and letters`)

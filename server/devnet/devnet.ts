@@ -34,12 +34,12 @@ const BLOCK_MS = 1000
 const ARGS = ["--chain-id", String(CHAIN_ID), "--prune-history", "1000"]
 
 /**
- * The time between the demo's reorganisations. It is long enough to inspect a match first, and short enough to see a
+ * The time between the demo's reorgs. It is long enough to inspect a match first, and short enough to see a
  * retraction within 30 seconds.
  */
 export const REORG_PERIOD: ReorgPeriod = { least: 18_000, most: 22_000 }
 
-/** Starts the devnet as `startDevnet` does, with a custom time between reorganisations, or on a chosen port. */
+/** Starts the devnet as `startDevnet` does, with a custom time between reorgs, or on a chosen port. */
 export const startDevnetThatReorganises: (
   period: ReorgPeriod,
   chainPort?: number,
@@ -73,7 +73,7 @@ export const startDevnetThatReorganises: (
 
 /**
  * Starts a local devnet that stops with the scope. It has one block per second, a token at a fixed address, transfers
- * and approvals between five accounts, a small protocol, two days of history and occasional reorganisations. It listens
+ * and approvals between five accounts, a small protocol, two days of history and occasional reorgs. It listens
  * on 127.0.0.1:8545, or on a free port if that one is in use.
  */
 export const startDevnet: Effect.Effect<Devnet, DevnetError, Scope.Scope> = startDevnetThatReorganises(REORG_PERIOD)

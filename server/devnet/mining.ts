@@ -8,7 +8,7 @@ interface Mine {
 }
 
 /**
- * Mines a block after each pause of `intervalMs`, but never during a reorganisation. The node's own timer cannot do this: if
+ * Mines a block after each pause of `intervalMs`, but never during a reorg. The node's own timer cannot do this: if
  * anvil 1.7.1 is mining block 430 while `anvil_reorg` removes blocks 426 to 429, it goes on from 430, and lacks those four
  * for good.
  */

@@ -69,7 +69,7 @@ export const deployProtocol = Effect.fnUntraced(function* (wallet: Wallet, first
   yield* onVault(first, "transferOwnership", timelock)
 
   const act = Effect.fnUntraced(function* (step: number) {
-    // A reorganisation may have undone the last change.
+    // A reorg may have undone the last change.
     const owner = (yield* wallet.attempt((client) =>
       client.readContract({ address: gold, abi: artifacts.Gold.abi as Abi, functionName: "owner" }),
     )) as Address

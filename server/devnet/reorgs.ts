@@ -6,7 +6,7 @@ import { TOKEN_ADDRESS } from "./token.ts"
 import { callOf, movesOf } from "./traffic.ts"
 import type { Wallet } from "./wallet.ts"
 
-/** The time between two reorganisations, in ms. */
+/** The time between two reorgs, in ms. */
 export interface ReorgPeriod {
   readonly least: number
   readonly most: number
@@ -23,7 +23,7 @@ interface Call {
 type Placed = readonly [call: Call, offset: number]
 
 /**
- * The number of blocks that a reorganisation replaces. Every third block has a large transfer, and the newest may not
+ * The number of blocks that a reorg replaces. Every third block has a large transfer, and the newest may not
  * be read yet, so this depth retracts a match.
  */
 export const DEPTH = 4
@@ -91,7 +91,7 @@ const reorganise = Effect.fnUntraced(function* (wallet: Wallet, holders: Readonl
 })
 
 /**
- * Periodically replaces the newest blocks, but only those after `above`. A failed reorganisation is logged
+ * Periodically replaces the newest blocks, but only those after `above`. A failed reorg is logged
  * and skipped.
  */
 export const keepReorganising = Effect.fnUntraced(function* (

@@ -17,7 +17,7 @@ const SAMPLE_BLOCKS = 30
 
 const ADVICE = "start the demo with npm start, and use the command that it prints"
 
-/** Anvil refuses a call that arrives in the middle of one of the demo's reorganisations, so reads are tried again. */
+/** Anvil refuses a call that arrives in the middle of one of the demo's reorgs, so reads are tried again. */
 const PAST_A_REORGANISATION = { times: 3, schedule: Schedule.spaced("300 millis") }
 
 /** Fails unless the node serves the demo's chain. Many local chains have the demo's id, but none has its reserve. */
@@ -53,7 +53,7 @@ const lootOf = (wallet: Wallet) =>
     )
     .pipe(Effect.retry(PAST_A_REORGANISATION))
 
-/** Sends the thief's call, and again if a reorganisation drops it. Returns what the thief then has. */
+/** Sends the thief's call, and again if a reorg drops it. Returns what the thief then has. */
 const sendForGood = Effect.fnUntraced(function* (wallet: Wallet, to: Address, data: Hex) {
   const before = yield* lootOf(wallet)
   for (let attempt = 0; attempt < 3; attempt++) {

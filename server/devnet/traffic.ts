@@ -43,7 +43,7 @@ export const movesOf = Effect.fnUntraced(function* (second: number, holders: Rea
   return moves
 })
 
-/** One second of deposits. They are frequent enough that a reorganisation usually replaces the block of one. */
+/** One second of deposits. They are frequent enough that a reorg usually replaces the block of one. */
 const depositsOf = Effect.fnUntraced(function* (second: number, holders: ReadonlyArray<Address>) {
   const [from] = yield* Random.shuffle(holders)
   const [to] = yield* Random.shuffle(CUSTOMERS)

@@ -130,7 +130,7 @@ subscription Matches {
 `
 
 const RETRACTIONS = `# Each match that is retracted because a
-# reorganisation orphaned its block. The tab
+# reorg orphaned its block. The tab
 # Feed has both kinds, in order.
 subscription Retractions {
   retractions {
@@ -174,7 +174,7 @@ subscription Checkpoints {
 
 /**
  * Makes dead letters and replays them. Its network comes first and needs the demo's variable, so that any other server
- * refuses the step before anything is stored. The confirmations keep the demo's reorganisations from retracting a dead
+ * refuses the step before anything is stored. The confirmations keep the demo's reorgs from retracting a dead
  * letter, which could then not be replayed.
  */
 const THROTTLE = `# In the demo, a throttle makes dead letters,

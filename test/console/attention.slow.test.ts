@@ -162,7 +162,7 @@ describe("what the console says needs attention", () => {
     await app.api(`mutation { pause: deleteMonitor(id: "pause") loss: deleteMonitor(id: "loss") }`)
   })
 
-  it("lists an alert once with its last update, also after an acknowledgement and a reorganisation", async () => {
+  it("lists an alert once with its last update, also after an acknowledgement and a reorg", async () => {
     const gate = { type: "EDGE", repeatWhen: "true" }
     await put("Monitor", { ...monitor("drain", "args.value == 4"), severity: "CRITICAL", gate })
     const page = await app.open("/")

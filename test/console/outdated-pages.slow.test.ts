@@ -64,7 +64,7 @@ const theftMatches = async () => {
 
 const theft = { hash: "0x" as Hex, before: "0x" as Hex, matches: [] as Array<string> }
 
-it("says on a transaction's page that a reorganisation has undone it", async () => {
+it("says on a transaction's page that a reorg has undone it", async () => {
   const monitors = async () => JSON.stringify(await app.api("{ monitors { id } }"))
   await expect.poll(monitors, PATIENT).toContain("funds-leaving")
   await sample()
@@ -78,7 +78,7 @@ it("says on a transaction's page that a reorganisation has undone it", async () 
   await sees(page, "Who lost and gained")
   await chain.client.revert({ id: theft.before })
   await sample(5)
-  await sees(page, "A reorganisation has undone it")
+  await sees(page, "A reorg has undone it")
   assert.strictEqual(await page.getByText(/Succeeded|Who lost and gained/).count(), 0)
 })
 

@@ -1,4 +1,4 @@
-/* `npm run screenshot` writes the README's picture: the demo's first screen, just after a reorganisation. */
+/* `npm run screenshot` writes the README's picture: the demo's first screen, just after a reorg. */
 import { join } from "node:path"
 import { Effect } from "effect"
 import { launchBrowser } from "../support/browser.ts"

@@ -35,7 +35,7 @@ const startRelayer = Effect.gen(function* () {
   return Object.assign(relayer, { url })
 })
 
-it.live("examples/pause.ts pauses once, through lost answers, a restart, a reorganisation and more alarms", () =>
+it.live("examples/pause.ts pauses once, through lost answers, a restart, a reorg and more alarms", () =>
   Effect.gen(function* () {
     const [node, relayer, path] = yield* Effect.all([anvil(), startRelayer, databaseFile])
     const chain = new StandardContracts(node)

@@ -46,7 +46,7 @@ export const tryFourWays = async (project: Project, env: NodeJS.ProcessEnv = {})
     return data
   }
 
-  // It starts first, so that it can see the same reorganisation as the subscriber.
+  // It starts first, so that it can see the same reorg as the subscriber.
   const stream = start("README.md", "stream.ts")
 
   assert.include(await (await fetch(url, { headers: { accept: "text/html" } })).text(), "GraphiQL")

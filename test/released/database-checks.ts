@@ -79,7 +79,7 @@ const declareChecks = ([name, release]: Case) => {
     ["sends a resumed sink its retractions, then its matches", "sinkResumed"],
     ["replays dead letters of matches and retractions", "replayed"],
     ["completes gates with held hits, and watches the factory's contracts", "extended"],
-    ["retracts the release's matches after a reorganisation", "reorganised"],
+    ["retracts the release's matches after a reorg", "reorganised"],
     ["resumes a network whose chain was reorganised during the pause", "networkResumed"],
   ] as const)("%s, with the release's ids and bytes", (_, step) => {
     assert.isNotEmpty(today.deliveries[step])
@@ -129,7 +129,7 @@ const declareChecks = ([name, release]: Case) => {
     ["confirms blocks from stored answers, fills the sum and resolves firing alerts", "confirmed"],
     ["fires an absence that the release opened", "extended"],
     ["reads rewound blocks from stored answers, with the lists of those blocks", "rewound"],
-    ["retracts sums, alerts, samples and late matches after a reorganisation", "reorganised"],
+    ["retracts sums, alerts, samples and late matches after a reorg", "reorganised"],
     ["resolves the alert of a key that leaves its list", "keyRemoved"],
   ] as const)("%s, as the release did", (_, step) => {
     assert.isNotEmpty(today.rules![step])

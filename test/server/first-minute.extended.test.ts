@@ -31,8 +31,8 @@ describe("the devnet command", () => {
         assert.include(output.stdout, '-H "authorization: Bearer $BLOCKWATCHER_API_TOKEN"')
         for (const text of ["s3cret", '"match', "\u001B"]) assert.notInclude(output.stdout, text)
         const page = yield* Effect.promise(() => getPage(/open (http\S+)/.exec(output.stdout)![1]!))
-        assert.isAtMost(Number.parseInt(String(page.headers["blockwatcher-next-reorganisation"])), 30)
-        assert.isTrue(page.text.includes("The next reorganisation is due"))
+        assert.isAtMost(Number.parseInt(String(page.headers["blockwatcher-next-reorg"])), 30)
+        assert.isTrue(page.text.includes("The next reorg is due"))
       }),
   )
 

@@ -93,7 +93,7 @@ describe("messages in GraphQL", () => {
       assert.include(yield* live, { title: "Before", text: "Got 7", retracted: false })
       feed.fork(0, "b", [], [])
       const retraction = yield* live
-      assert.match(retraction.text, /^Removed by a reorganisation.*Got 7$/)
+      assert.match(retraction.text, /^Removed by a reorg.*Got 7$/)
       assert.isTrue(retraction.retracted)
 
       yield* resourcesOf(runtime).putMonitor(allTransfers([], { title: "After" }))

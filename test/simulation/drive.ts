@@ -33,7 +33,7 @@ export class Driver {
   constructor(simulation: Simulation, random: Random) {
     this.#simulation = simulation
     this.#random = random
-    // Blocks take longer with rules, and a runtime that lags sees no reorganisation.
+    // Blocks take longer with rules, and a runtime that lags sees no reorg.
     this.#noticeMs = PATIENCE_MS.notice * (simulation.rules === null ? 1 : 10)
   }
 
@@ -55,7 +55,7 @@ export class Driver {
     const hasFired = () => Deferred.isDoneUnsafe(fired)
     const takesBack = ["invalidate", "retract", "rewind"].includes(trigger.point.split(":")[0]!)
     for (const [i, blocks] of bursts.entries()) {
-      // Keep the latest deliveries within reach of the next reorganisation.
+      // Keep the latest deliveries within reach of the next reorg.
       if (hasFired() && event._tag === "Crash" && event.sinksAreAway) break
       mine(simulation, this.#random, blocks)
       if (takesBack && i === 1 && !hasFired())

@@ -39,7 +39,7 @@ const OUTAGE = { share: 0.05, requests: 12 }
 
 const DOWN: Reaction = { delayMs: 0, accepts: false, error: new Transient({ reason: "simulated outage" }) }
 
-/** The outages of a sink, which begin during reorganisations. Returns the reaction to a request, or null while it is up. */
+/** The outages of a sink, which begin during reorgs. Returns the reaction to a request, or null while it is up. */
 export const makeOutages = () => {
   let left = 0
   return ({ sink }: Moods, salt: string, isRetraction: boolean): Reaction | null => {

@@ -19,7 +19,7 @@ describe("the simulation finds", () => {
         for (let seed = firstSeed; seed < firstSeed + MOST_SEEDS; seed++) {
           if (hasProviders(seed) !== (mutant.needsProviders === true)) continue
           if (hasRules(seed) !== (mutant.needsRules === true)) continue
-          // Such a network sees no reorganisation.
+          // Such a network sees no reorg.
           if (mutant.about?.has("Chain") && lineupOf(seed)?.finalized) continue
           const lines = (await simulate(flags, [seed])).split("\n").map((line) => line.trim())
           if (lines.some((line) => mutant.shows.test(line)))

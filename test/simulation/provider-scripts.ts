@@ -37,7 +37,7 @@ export const firstNodeDown = Effect.fnUntraced(function* ({ providers }: Simulat
   repair()
 })
 
-/** A reorganisation removes the creation of a contract, whose address logs after a restart. */
+/** A reorg removes the creation of a contract, whose address logs after a restart. */
 export const orphanedCreation = Effect.fnUntraced(function* ({ providers, chain }: Simulation, driver: Driver) {
   const child = FIRST_CHILD + 1000
   providers!.heal()

@@ -3,7 +3,7 @@ import type { Trigger } from "./points.ts"
 import { Random } from "../../server/devnet/simulated/random.ts"
 import { SINKS } from "./setup.ts"
 
-/** A reorganisation: `depth` blocks are replaced by `depth + longer` others. */
+/** A reorg: `depth` blocks are replaced by `depth + longer` others. */
 export interface Reorg {
   readonly depth: number
   readonly longer: number

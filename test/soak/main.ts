@@ -31,7 +31,7 @@ const FEED = `subscription { feed(after: "0") { __typename position ... on Match
 Effect.gen(function* () {
   const { url, pid, retained, crashed, database, chain, node, receiver, heartbeats, keys, mount, backUp, restore } =
     yield* startDeployment(kind)
-  const counts = { reorganisations: 0, rotations: 0, reads: 0, backups: 0, scrapes: 0 }
+  const counts = { reorgs: 0, rotations: 0, reads: 0, backups: 0, scrapes: 0 }
   /** While the sink waits for a key that does not come, its network is not ready, so no heartbeat is expected. */
   const outages: Array<{ readonly from: number; to: number }> = []
   const samples: Array<Sample> = []
@@ -50,7 +50,7 @@ Effect.gen(function* () {
   const logs = () => Array.from({ length: 8 }, () => transfer(1, 2, 3, value++))
   const mine = Effect.sync(() => {
     if (chain.head.number % 13 < 12) return chain.mine(1, logs)
-    const depth = 1 + (counts.reorganisations++ % 5)
+    const depth = 1 + (counts.reorgs++ % 5)
     return chain.reorg(depth, { length: depth + 1, logs })
   })
 
@@ -126,7 +126,7 @@ Effect.gen(function* () {
     )
   })
 
-  /** Restores a backup that is 100 blocks old, after a reorganisation that only the lost database could have retracted. */
+  /** Restores a backup that is 100 blocks old, after a reorg that only the lost database could have retracted. */
   const loseDatabase = Effect.gen(function* () {
     yield* backUp
     chain.mine(100, logs)

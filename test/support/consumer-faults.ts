@@ -60,7 +60,7 @@ export interface Phase {
   readonly came: ReadonlyArray<string>
 }
 
-/** Uses the test's own record of reorganisations, when there is no chain to ask. */
+/** Uses the test's own record of reorgs, when there is no chain to ask. */
 export const byPhases =
   (phases: ReadonlyArray<Phase>): AreOnOneFork =>
   (hash, other) =>

@@ -189,7 +189,7 @@ describe("all that is wrong at a path", () => {
   const canonical = ["7", "8b", "9b"].map(place)
   const faultsOf = (requests: ReadonlyArray<Received>) => consumerFaults(requests, "/one", { canonical, areOnOneFork })
 
-  it("is nothing after a reorganisation that was carried out well", () => {
+  it("is nothing after a reorg that was carried out well", () => {
     assert.deepStrictEqual(faultsOf(received(REORG)), [])
   })
 

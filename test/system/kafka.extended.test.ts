@@ -4,7 +4,7 @@ import { startMockCluster, startTopic } from "../support/brokers/kafka.ts"
 import { survivesFaults } from "../support/brokers/story.ts"
 
 it.live(
-  "a consumer of Kafka holds the canonical chain through cut connections, refusals, SIGKILLs and reorganisations",
+  "a consumer of Kafka holds the canonical chain through cut connections, refusals, SIGKILLs and reorgs",
   () =>
     Effect.gen(function* () {
       let capacity = Infinity

@@ -150,7 +150,7 @@ const setUp = Effect.gen(function* () {
   }
 })
 
-describe.concurrent("a reorganisation of a real chain", () => {
+describe.concurrent("a reorg of a real chain", () => {
   it.live(
     "takes back what stood behind the fork and nothing else, before anything that replaces it",
     () =>

@@ -23,7 +23,7 @@ const heldAfter = (requests: ReadonlyArray<Received>): Array<number> => {
   return [...held.values()].toSorted((a, b) => a - b)
 }
 
-describe.concurrent("a webhook with default policies that is down during a ten-block reorganisation", () => {
+describe.concurrent("a webhook with default policies that is down during a ten-block reorg", () => {
   const postgres = postgresServer()
   for (const database of ["SQLite", "PostgreSQL"]) {
     // The retries of one delivery may outlast 20 s, but never 30 s.

@@ -27,7 +27,7 @@ export interface RetireReport extends Pick<EndedWork, "spared" | "unconfirmed"> 
   readonly action: string
   /** Its waiting, failed and parked deliveries, and the running ones whose lease has expired. */
   readonly cancelled: number
-  /** Why a reorganisation could leave its ledger wrong, if it has applied matches or retractions that have not run. */
+  /** Why a reorg could leave its ledger wrong, if it has applied matches or retractions that have not run. */
   readonly warning: string | null
 }
 

@@ -55,7 +55,7 @@ export class OfferHistory {
     this.#unsent.clear()
   }
 
-  /** The rows that can be pending again, so that a reorganisation cancels them without a retraction. */
+  /** The rows that can be pending again, so that a reorg cancels them without a retraction. */
   get unsent(): ReadonlyArray<number> {
     return this.#isInAttempt ? [] : [...this.#unsent]
   }

@@ -8,7 +8,7 @@ import { SentenceTemplate } from "./sentence.ts"
 import { templateOf } from "./words.ts"
 
 export interface MessageOptions {
-  /** Whether a reorganisation has removed the matches. */
+  /** Whether a reorg has removed the matches. */
   readonly retracted?: boolean
   /** Whether they were made up to test a sink. */
   readonly test?: boolean

@@ -3,7 +3,7 @@
  * and chat services refuse oversized messages, so the event's texts are defanged and every part has a limit.
  *
  * 1. Word the event, which gives a sentence, fields and links. The operator's own sentence replaces the default one.
- * 2. Begin the text with a mark that says what became of the match, such as "Removed by a reorganisation: ".
+ * 2. Begin the text with a mark that says what became of the match, such as "Removed by a reorg: ".
  * 3. Build the title, cut the parts to `LIMITS`, and add the links to the console.
  *
  * For example, of an event with 30 fields the message shows the first 24, and a 25th named "Left out" that says "6 more
@@ -214,7 +214,7 @@ export const renderMessage = (
   const time = typeof worded.time === "number" && Math.abs(worded.time) <= MAX_TIME ? worded.time : null
   const lapsed = lapses(alert, time, worded)
   const isCorrected = retracted && origin.source !== undefined && !readsBlocks(origin.source, match.event)
-  const removedBy = isCorrected ? "correction" : retracted ? "reorganisation" : null
+  const removedBy = isCorrected ? "correction" : retracted ? "reorg" : null
   const testMark = test ? "Test: " : ""
   const links = linksOf(worded, ownUrlsIn(sentence, origin.monitor))
   return {

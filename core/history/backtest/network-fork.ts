@@ -10,7 +10,7 @@ interface CheckedSource {
   readonly doubt: string | null
 }
 
-/** How long a network gets to follow a reorganisation, which it may notice only at its next poll or block. */
+/** How long a network gets to follow a reorg, which it may notice only at its next poll or block. */
 const REORG_SECONDS = 10
 
 /**
@@ -23,7 +23,7 @@ export const onNetworkFork = Effect.fnUntraced(
     const [end] = yield* (yield* Storage).anchors(network, Number.MAX_SAFE_INTEGER, 1)
     if (end === undefined || source.head === undefined || source.blockAt === undefined) return { source, doubt: null }
     if ((yield* blockOrNull(source, end.primary))?.hash !== end.hash) {
-      const doubt = `a node lacks the block ${end.primary} that the network has read, so it lags or serves another fork; mend or remove that node, or let the network read on after a reorganisation, and run it again`
+      const doubt = `a node lacks the block ${end.primary} that the network has read, so it lags or serves another fork; mend or remove that node, or let the network read on after a reorg, and run it again`
       return { source, doubt }
     }
     const head = Effect.map(source.head, (own) => ({

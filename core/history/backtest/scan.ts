@@ -21,7 +21,7 @@ const ATTEMPTS = 2
 const GROWTH = 8
 
 export const reorganised = (primary: number) =>
-  new Conflict({ reason: `a reorganisation replaced block ${primary} during the backtest; run it again` })
+  new Conflict({ reason: `a reorg replaced block ${primary} during the backtest; run it again` })
 
 /** Reads one primary for one interest, with the answers that the network has stored. */
 export const scanPrimary = (

@@ -106,7 +106,7 @@ const explainPlace = Effect.fnUntraced(function* (
   const batches = yield* scanPrimary(source, network, primary, interest, start === null ? {} : { start })
   const anchor = batches.flatMap(({ resume }) => resume).find((one) => one.primary === primary)
   if (place.hash !== null && anchor !== undefined && anchor.hash !== place.hash)
-    return yield* new Conflict({ reason: `a reorganisation replaced block ${primary} while it was read; ask again` })
+    return yield* new Conflict({ reason: `a reorg replaced block ${primary} while it was read; ask again` })
   const history = yield* readHistory(monitor, primary, head)
 
   const all: Array<Evaluated | string | null> = []

@@ -126,7 +126,7 @@ export const explainStored = Effect.fnUntraced(function* (
   const text = sentences(
     hasFailed ? "The monitor failed on it, which made it a dead letter." : whatItDid(match),
     revision !== compiled.matchRevision && "That was before the monitor was edited.",
-    isRetracted && `Then it was retracted: a reorganisation or a rewind took back block ${cursor.primary}.`,
+    isRetracted && `Then it was retracted: a reorg or a rewind took back block ${cursor.primary}.`,
     ...deliveryTexts(monitor, deliveries, now),
     !isRetracted && missing(),
     deliveries.some(({ state, deadLetter }) => state === "DEAD" && deadLetter !== null) &&

@@ -87,7 +87,7 @@ const sinkDown = (sink: string): string =>
   `sink "${sink}" is down: earlier replays used up their attempts; replay the rest when it is back`
 
 const retractionFirst = (sink: string): string =>
-  `sink "${sink}" has an undelivered retraction of this match from an earlier reorganisation; replay it after that is sent`
+  `sink "${sink}" has an undelivered retraction of this match from an earlier reorg; replay it after that is sent`
 
 /**
  * What a failed replay stores. It never sets `autoReplay`, because an operator may have credited a dead letter without it

@@ -4,7 +4,7 @@ import type { BlockTime } from "../../model/block-time.ts"
 import type { Cursor } from "../../model/cursor.ts"
 import type { Fields, JsonObject } from "../../model/fields.ts"
 
-/** The hash of one primary (on EVM: a block hash). A source uses it to detect a reorganisation when it resumes. */
+/** The hash of one primary (on EVM: a block hash). A source uses it to detect a reorg when it resumes. */
 export interface Anchor {
   readonly primary: number
   readonly hash: string

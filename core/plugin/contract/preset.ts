@@ -91,7 +91,7 @@ export interface Inspection<Facts = unknown> {
   readonly unfinishedControl?: string
   /** Whether some clues could not be read, so that they are worth another try. */
   readonly hasUnreadClues?: boolean
-  /** Set if a reorganisation has undone what the earlier inspections saw: the `primary` of the first of them. */
+  /** Set if a reorg has undone what the earlier inspections saw: the `primary` of the first of them. */
   readonly undoneFrom?: number
   /** @internal The primary after which the monitors that this refresh adds must judge, if that is before `primary`. */
   readonly since?: number

@@ -15,7 +15,7 @@ export interface NewSeries {
 
 /**
  * The keys of an `edge` or `absence` gate, until the monitor is edited, disabled or deleted. An ended series keeps its
- * rows within the journal, because a reorganisation may retract a resolving match and so reopen an alert.
+ * rows within the journal, because a reorg may retract a resolving match and so reopen an alert.
  */
 export interface Series extends NewSeries {
   readonly id: number

@@ -11,14 +11,14 @@ export interface Orphans {
   readonly needOfferRetractions: number
 }
 
-/** Queued retractions count once the queue is this old, in ms: a healthy sink has some during every reorganisation. */
+/** Queued retractions count once the queue is this old, in ms: a healthy sink has some during every reorg. */
 const OVERDUE_MS = 5_000
 
 const PAGE = 256
 
 /**
  * Counts the retractions at the front of a queue. Retractions of delivered matches are at the front, because the
- * reorganisation cancelled the matches that were queued after them.
+ * reorg cancelled the matches that were queued after them.
  */
 const countQueued = Effect.fnUntraced(function* (network: string, sink: string) {
   const storage = yield* Storage

@@ -24,10 +24,10 @@ import { SupervisedNetwork } from "./supervised-network.ts"
 export interface PipelineRun {
   /** Starts, restarts or stops the source to fit the current definitions. */
   readonly refresh: Effect.Effect<void, NetworkFault>
-  /** The reorganisation that ended the source's current run, if any. */
-  readonly reorganisation: () => NewInvalidation | null
+  /** The reorg that ended the source's current run, if any. */
+  readonly reorg: () => NewInvalidation | null
   /**
-   * Handles an end of the source's run other than a reorganisation: restarts the source, or reports why not. It fails if
+   * Handles an end of the source's run other than a reorg: restarts the source, or reports why not. It fails if
    * the run found that another process owns the network, because no restart can succeed then.
    */
   readonly onSourceEnded: Effect.Effect<void, NetworkFault>
@@ -209,11 +209,11 @@ const startRun = Effect.fnUntraced(function* (pipeline: Pipeline) {
     return yield* pipeline.drain({ deadlineMs, leaveAfter })
   })
 
-  const reorganisation = () => {
+  const reorg = () => {
     const exit = source.exit()
     return exit?._tag === "Success" && exit.value._tag === "Invalidated" ? exit.value : null
   }
 
   yield* refresh
-  return { refresh, reorganisation, onSourceEnded, drain } satisfies PipelineRun
+  return { refresh, reorg, onSourceEnded, drain } satisfies PipelineRun
 })

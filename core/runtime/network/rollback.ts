@@ -13,7 +13,7 @@ const STEP = 100
 
 export const describeRollback = (from: Cursor): string => `rolling back to ${formatCursor(from)}`
 
-/** Stores the invalidation for a reorganisation that the source found. Returns the last cursor that still holds. */
+/** Stores the invalidation for a reorg that the source found. Returns the last cursor that still holds. */
 export const storeInvalidation = Effect.fnUntraced(function* ({ from, cause }: NewInvalidation) {
   const { owner, storage } = yield* OwnedNetwork
   yield* logRollback(`everything after ${formatCursor(from)} is no longer canonical: ${cause}`, "Warn")

@@ -2,7 +2,7 @@ import { Context, Effect, Exit, Scope } from "effect"
 import type { Source, SourceOutcome } from "../../plugin/contract/source.ts"
 
 /**
- * Keeps a `reusable` source from the run that found a reorganisation until the next run, so that it keeps its connections
+ * Keeps a `reusable` source from the run that found a reorg until the next run, so that it keeps its connections
  * and what it has learned. After any other end of a run, the source is closed.
  */
 export class SourceCache extends Context.Service<

@@ -136,7 +136,7 @@ const longest = Effect.fnUntraced(function* (
   for (const last of upTo === undefined ? PERIODS : WATCH_PERIODS) {
     const leftMs = deadline - (yield* elapsedMs)
     const result = yield* backtest(resources, definitions, last, upTo, onProgress).pipe(
-      // A reorganisation.
+      // A reorg.
       Effect.retry({ times: 2, while: ({ _tag }) => _tag === "Conflict" }),
       Effect.catch((error) =>
         error._tag === "Refused" && error.resource !== RANGE ? Effect.fail(error) : Effect.succeed(error.message),

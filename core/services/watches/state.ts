@@ -22,7 +22,7 @@ export type DerivedMonitor = {
   readonly isOfController?: true
   readonly warnsOnly?: true
   readonly isUnverified?: true
-  /** The primary of the inspection that added it. A reorganisation of that primary may undo the monitor. */
+  /** The primary of the inspection that added it. A reorg of that primary may undo the monitor. */
   readonly added?: { readonly primary: number }
   /** The time from which inspections have no longer found what it watches. */
   readonly goneAt?: number
@@ -35,7 +35,7 @@ export type Marks = {
   /** The position in the network's feed up to which matches were read. */
   readonly position: number
   /**
-   * The time of the last sample that was read. Unlike its primary, a time does not come again after a reorganisation.
+   * The time of the last sample that was read. Unlike its primary, a time does not come again after a reorg.
    */
   readonly fellAt: number
   /** The primary up to which the source was asked for arrivals. Release 0.5.0 did not store it. */

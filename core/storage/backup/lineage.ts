@@ -57,7 +57,7 @@ export const forgottenAfter = (native: Native, network: string): Cursor | null =
 }
 
 /**
- * The end of the last block that no rewind or reorganisation has changed for receivers since the backup, if that is before
+ * The end of the last block that no rewind or reorg has changed for receivers since the backup, if that is before
  * `resumed`, where the backup reads on. The replaced database must continue the backup.
  *
  * For example, the backup counts a payment in block 90 as delivered, and ends at block 100. A later rewind retracted that

@@ -91,11 +91,11 @@ const WITHOUT_UNSENT: Sql = {
 
 /**
  * Records that a network may have delivered more than the database knows. A delivery that waited for confirmations may
- * have been sent since, so a reorganisation retracts it, even at a sink that never got it.
+ * have been sent since, so a reorg retracts it, even at a sink that never got it.
  */
 export function* markRestored(network: string): Queries<void> {
   for (const statement of [
-    // These may have been sent since, so a reorganisation must retract them.
+    // These may have been sent since, so a reorg must retract them.
     sql`UPDATE deliveries SET state = 'offered' WHERE network = $1 AND settled_at IS NULL AND state = 'pending'`,
     sql`UPDATE deliveries SET attempts = 1 WHERE network = $1 AND state = 'unconfirmed'`,
     // These may have been resolved since, by a change that is lost.

@@ -42,7 +42,7 @@ export interface Restored extends Consequences {
   readonly takenOver: TakenOver | null
   /** Whether a backup was moved although its server had not stopped cleanly, and so may have run on. */
   readonly isUnsafeMove: boolean
-  /** Where a reset, rewind or reorganisation has taken receivers back to since the backup, if that is before its end. */
+  /** Where a reset, rewind or reorg has taken receivers back to since the backup, if that is before its end. */
   readonly forgotten: ReadonlyArray<{ readonly network: string; readonly after: Cursor; readonly start: Cursor | null }>
   /** The signed webhooks that get payments and have no `resets`. */
   readonly webhooksWithoutResets: ReadonlyArray<string>

@@ -65,7 +65,7 @@ const readAlerts = (native: Native, { network, monitor, revision }: BackedUpSeri
   ).all(network, monitor, revision)
   /** The alerts that a change of the monitor resolved. Their resolving matches repeat the firing ones. */
   const cutShort = new Map<string, Firing>()
-  /** By the alert's id: whether an event resolved it, or a reorganisation retracted it. */
+  /** By the alert's id: whether an event resolved it, or a reorg retracted it. */
   const isOver = new Map<string, boolean>()
   for (const tuple of matches) {
     const { cursor, time, ended, payload } = MATCH.decode(tuple)

@@ -39,7 +39,7 @@ export function* rollBackBackfills(network: string, from: Cursor, target: Cursor
     const again = sinks.some((sink) => job.earlierSinks.includes(sink)) ? first : Math.max(job.from, first)
     const command = backfillRemedy({ resource: job.monitor, blocks: { from: again }, sinks })
     const problem =
-      `a reorganisation or rewind retracted the blocks from ${first} on${shortened}. Their new matches may not reach ` +
+      `a reorg or rewind retracted the blocks from ${first} on${shortened}. Their new matches may not reach ` +
       `${sinks.join(", ")}, so once the network has caught up, run ${command}`
     if (sinks.length > 0) warnings.push(problem)
     const problems = sinks.length === 0 ? job.findings.problems : [...new Set([problem, ...job.findings.problems])]

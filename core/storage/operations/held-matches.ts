@@ -4,7 +4,7 @@
  * stored with its match. Like a receipt, a note is backed up, and goes with its sink or network.
  *
  * The end of a silence removes a note, unless a newer match of its alert takes its place. Then the note stays and names
- * that match, because a reorganisation may retract it.
+ * that match, because a reorg may retract it.
  */
 import { Struct } from "effect"
 import { isFollowUp } from "../../model/acknowledgement.ts"

@@ -1,5 +1,5 @@
 /*
- * A journal gap is a reorganisation that a rollback could not follow to its beginning, so receivers may hold orphaned
+ * A journal gap is a reorg that a rollback could not follow to its beginning, so receivers may hold orphaned
  * matches and lack canonical ones. It is stored among the source's records, in the last transaction of that rollback.
  */
 import { type Cursor, isAfter, nextOf } from "../../model/cursor.ts"

@@ -91,7 +91,7 @@ export const isFixed = ({ addsFrom, removesFrom }: ListMark): boolean => addsFro
 
 /**
  * The `removesFrom` of an addition that is inherited and not fixed. Its network starts before that mark without any
- * rollback, so only a reorganisation lowers it.
+ * rollback, so only a reorg lowers it.
  */
 export const INHERITED = Number.MAX_SAFE_INTEGER
 

@@ -181,7 +181,7 @@ export const pruneOperations = ({ write }: Database): PruneOperations => {
       },
     })
 
-  /** Removes hits whose window has passed, measured by the newest hit that no reorganisation can remove. */
+  /** Removes hits whose window has passed, measured by the newest hit that no reorg can remove. */
   function* sweepHits(network: NetworkRow, bound: number, limit: number, now: number): Queries<Swept> {
     const [newest] = yield* all<[number]>(pruneSql.newestHit, network.id, bound)
     if (newest === undefined) return { over: [], scanned: 0, atEnd: true }

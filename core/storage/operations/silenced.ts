@@ -34,7 +34,7 @@ export function* storeRelease(network: string, { done, superseded, notices }: Re
 
 /**
  * Prepares the deliveries of matches whose silence has ended. They take the place of the silenced ones and belong to the
- * same row, so a reorganisation retracts them. A match that was pruned gets a new row outside the feed. A sink that has
+ * same row, so a reorg retracts them. A match that was pruned gets a new row outside the feed. A sink that has
  * got the match meanwhile, as from a backfill, is left out.
  */
 export function* unsilence(

@@ -8,7 +8,7 @@
  * - One with `attempts` may have been sent by a database that a restore has replaced. A rollback retracts it.
  * - One with a `reason` is of an event that could not be judged. It becomes a dead letter only when it is released, so no
  *   replay sends it early.
- * - Pruning keeps the journal from the oldest of them on, so a reorganisation is noticed there however long they wait.
+ * - Pruning keeps the journal from the oldest of them on, so a reorg is noticed there however long they wait.
  */
 import { Struct } from "effect"
 import { bulk } from "../bulk.ts"

@@ -115,8 +115,8 @@ class Follower<Selector> {
   }
 
   /**
-   * Looks for a reorganisation, and returns the outcome that rolls it back, or null. An emitted block must be replaced
-   * or outvoted: a lower head alone is no reorganisation.
+   * Looks for a reorg, and returns the outcome that rolls it back, or null. An emitted block must be replaced
+   * or outvoted: a lower head alone is no reorg.
    */
   readonly #findFork = Effect.fnUntraced(function* (this: Follower<Selector>, head: ChainHead) {
     if (this.#chain.isOrphaned === undefined) return null
@@ -198,7 +198,7 @@ const unconfirmed = <S>({ latest, confirmed }: ChainHead, next: number, chain: B
   return `${unit} ${next} is read when the ${whole} reaches ${unit} ${next + latest - confirmed}`
 }
 
-/** A source's `run`: emits blocks until a reorganisation replaces some. Reports and retries what is unavailable. */
+/** A source's `run`: emits blocks until a reorg replaces some. Reports and retries what is unavailable. */
 export const followBlocks = <Selector>(
   nodes: FollowedNodes,
   chain: BlockChain<Selector>,

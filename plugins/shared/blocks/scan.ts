@@ -91,7 +91,7 @@ export const recheckBlocks = <Selector>(
   const pieceOf = (block: ReadBlock): RecheckedPiece => {
     const { primary: to, hash, events, skipped = [] } = block
     if ((emitted.get(to) ?? hash) !== hash) {
-      const problem = `not read: block ${to} is not the one that the network read; run the recheck again after the reorganisation`
+      const problem = `not read: block ${to} is not the one that the network read; run the recheck again after the reorg`
       return { to, batch: null, problem }
     }
     const batch = {

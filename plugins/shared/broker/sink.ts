@@ -6,7 +6,7 @@ import { batchOf, type BrokerMessage, messageOf } from "./message.ts"
 
 /*
  * Only the messages before the first refusal count as delivered. The others are sent again, or retracted after a
- * reorganisation. Messages that got no answer are remembered in memory only, until a restart or a change of the sink.
+ * reorg. Messages that got no answer are remembered in memory only, until a restart or a change of the sink.
  */
 
 /** The time limit of one attempt. It is enough to pass over a server that hangs, and then to wait for an answer. */
@@ -20,14 +20,14 @@ type Unanswered = Map<string, BrokerMessage>
 
 /**
  * The sink for a broker. It has no `ready`, so core counts all that it offers as possibly sent, and retracts it after a
- * reorganisation. That covers a message that was stored after one that was refused.
+ * reorg. That covers a message that was stored after one that was refused.
  */
 export const brokerSink = Effect.fnUntraced(function* (
   broker: Broker,
 ): Effect.fn.Return<Sink, never, Egress | Scope.Scope> {
   const connections = yield* makeConnections(broker)
   const scope = yield* Effect.scope
-  /** The batches whose attempt was interrupted, as by a reorganisation. */
+  /** The batches whose attempt was interrupted, as by a reorg. */
   const abandoned = new Set<Fiber.Fiber<number, DeliveryError>>()
   /**
    * The current size of a batch. What follows a refused message is sent again, so the batches to a full queue start

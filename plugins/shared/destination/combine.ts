@@ -42,7 +42,7 @@ export const groupsOf = (items: ReadonlyArray<DeliveryItem>): ReadonlyArray<Grou
 }
 
 /** What has retracted the match of an item. */
-const removerOf = ({ message }: DeliveryItem): string => `a ${message.removedBy ?? "reorganisation"}`
+const removerOf = ({ message }: DeliveryItem): string => `a ${message.removedBy ?? "reorg"}`
 
 const firingAgain = (end: DeliveryItem): string => `Firing again, because ${removerOf(end)} removed the resolution`
 

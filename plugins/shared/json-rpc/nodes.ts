@@ -57,7 +57,7 @@ export interface RpcNode<Id = string | number> {
 /** Whether a node can take over from another one. */
 export const isUsable = ({ health, isForked }: RpcNode): boolean => !health.benched && !isForked
 
-/** Forgets what a reorganisation after `block` may have made untrue. The node's limits and health stay. */
+/** Forgets what a reorg after `block` may have made untrue. The node's limits and health stay. */
 export const forgetFork = (node: RpcNode, block: number): void => {
   // A deprioritised node is checked by its next probe.
   if (!node.health.benched) node.chainId = null
@@ -103,7 +103,7 @@ export interface Nodes<Node = RpcNode> {
    * is known to be down.
    */
   readonly consult: Nodes<Node>["on"]
-  /** Fails unless the node still serves the chain. A URL that comes to serve another one looks like a reorganisation. */
+  /** Fails unless the node still serves the chain. A URL that comes to serve another one looks like a reorg. */
   readonly confirmChain: (node: Node) => Effect.Effect<void, RpcFailure>
   /** Gives up waiting for a node, which then counts as unreachable. */
   readonly timedOut: (node: Node) => Effect.Effect<never, RpcFailure>

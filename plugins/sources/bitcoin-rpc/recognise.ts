@@ -35,7 +35,7 @@ export const recogniseBitcoin = Effect.fnUntraced(function* (written: string, pu
     isLocal
       ? "It is local, so blocks are read at once."
       : confirmations === 0
-        ? "Blocks are read at once, and a reorganisation retracts their messages."
+        ? "Blocks are read at once, and a reorg retracts their messages."
         : `A block is read when ${confirmations} more follow it, after about an hour.`,
   ]
   return {

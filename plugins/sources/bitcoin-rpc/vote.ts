@@ -16,7 +16,7 @@ import { Branches, type Tip } from "./branches.ts"
 const KEPT_POLLS = 12
 
 /**
- * The number of polls in which nodes must differ before that is reported, because they see a reorganisation at
+ * The number of polls in which nodes must differ before that is reported, because they see a reorg at
  * different times.
  */
 const REPORTED_AFTER = 3

@@ -157,7 +157,7 @@ export class SimulatedChain extends ChainView {
   }
 
   #forget(number: number): void {
-    // The map is ordered by block number, except for the few blocks of a reorganisation.
+    // The map is ordered by block number, except for the few blocks of a reorg.
     for (const [hash, block] of this.all) {
       if (block.number > number) return
       this.all.delete(hash)

@@ -47,7 +47,7 @@ const KEPT_BLOCKS = 10_000
 /** Blocks that the chain begins with. */
 const FIRST_BLOCKS = 100
 
-/** Blocks between two reorganisations, and how deep they are. */
+/** Blocks between two reorgs, and how deep they are. */
 const REORG_EVERY = [18, 22] as const
 const REORG_DEPTH = [3, 4] as const
 
@@ -112,7 +112,7 @@ const reorganise = Effect.fnUntraced(function* (chain: SimulatedChain, depth: nu
   )
 })
 
-/** Mines forever, with occasional reorganisations. Faults can start or end with each block. */
+/** Mines forever, with occasional reorgs. Faults can start or end with each block. */
 const keepMining = Effect.fnUntraced(function* (
   chain: SimulatedChain,
   mischief: Mischief | null,
@@ -135,7 +135,7 @@ const keepMining = Effect.fnUntraced(function* (
 })
 
 /**
- * Starts an in-memory chain with the devnet's token, traffic and reorganisations, until the scope closes. Three nodes
+ * Starts an in-memory chain with the devnet's token, traffic and reorgs, until the scope closes. Three nodes
  * serve it over HTTP and WebSocket. The seed determines their faults, and every change is logged.
  */
 export const startSimulatedDevnet: (

@@ -62,7 +62,7 @@ builder.objectFields(SinkType, (t) => ({
 const MonitorActivityType = builder.objectRef<MonitorActivity>("MonitorActivity").implement({
   description:
     "What a monitor has seen since its network, selector, predicate or gate last changed. Blocks that are read again " +
-    "after a reorganisation or a rewind count again. The counts are approximate.",
+    "after a reorg or a rewind count again. The counts are approximate.",
   fields: (t) => ({
     events: t.expose("events", { type: "BigInt", description: "The events that its selector found." }),
     hits: t.expose("hits", { type: "BigInt", description: "The events that also passed its predicate." }),

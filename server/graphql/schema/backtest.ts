@@ -111,7 +111,7 @@ builder.subscriptionField("backtest", (t) =>
     type: BacktestItemType,
     description:
       "Runs a monitor over past blocks, with its gate and with lists as they are now. Nothing is stored or sent. " +
-      "CONFLICT if too many are running, or a reorganisation replaces blocks that it has read.",
+      "CONFLICT if too many are running, or a reorg replaces blocks that it has read.",
     args: {
       input: t.arg({ type: MonitorInput, required: false, description: "A monitor, which need not exist." }),
       monitor: t.arg.id({ required: false, description: "Instead of `input`: the id of a stored monitor." }),

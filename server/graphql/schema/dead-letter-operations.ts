@@ -12,8 +12,8 @@ const DeadLetterReplayType = builder.objectRef<DeadLetterReplay>("DeadLetterRepl
   fields: (t) => ({
     delivered: t.exposeBoolean("delivered", {
       description:
-        "Whether it was delivered, which removes the dead letter. An unjudged event that turns out to match is only " +
-        "queued, like a new match.",
+        "Whether it was delivered, which removes the dead letter. If the event was not evaluated before and turns out " +
+        "to match, it is only queued, like a new match.",
     }),
     deadLetter: t.expose("deadLetter", {
       type: DeadLetterType,
@@ -22,7 +22,7 @@ const DeadLetterReplayType = builder.objectRef<DeadLetterReplay>("DeadLetterRepl
     }),
     warning: t.string({
       nullable: true,
-      description: "Set if an unjudged event turned out not to match, so that it was removed without being sent.",
+      description: "Set if the event was not evaluated before and turned out not to match. It was removed unsent.",
       resolve: ({ warning }) => warning ?? null,
     }),
   }),
@@ -33,11 +33,11 @@ const DeadLetterReplaysType = builder.objectRef<ReplayCounts>("DeadLetterReplays
   fields: (t) => ({
     delivered: t.exposeInt("delivered", { description: "Dead letters that were delivered." }),
     matched: t.int({
-      description: "Dead letters of unjudged events that turned out to match. They are delivered like new matches.",
+      description: "Dead letters that were evaluated only now, and match. They are delivered like new matches.",
       resolve: ({ matched = 0 }) => matched,
     }),
     unmatched: t.int({
-      description: "Dead letters of unjudged events that turned out not to match. They are removed.",
+      description: "Dead letters that were evaluated only now, and do not match. They are removed.",
       resolve: ({ unmatched = 0 }) => unmatched,
     }),
     failed: t.exposeInt("failed", {
@@ -84,7 +84,7 @@ mutation("replayDeadLetter", {
     id: arg.id({ description: "The dead letter's id." }),
     sendUnjudged: arg.boolean({
       required: false,
-      description: "Sends an unjudged event as it is, although it may not be a match.",
+      description: "Sends an event that was not evaluated as it is, although it may not be a match.",
     }),
   },
   resolve: ({ id, sendUnjudged }) => DeadLetters.use((letters) => letters.replay(id, defined({ sendUnjudged }))),
@@ -111,7 +111,7 @@ mutation("replayDeadLetters", {
     }),
     sendUnjudged: arg.boolean({
       required: false,
-      description: "Sends unjudged events as they are, although they may not be matches.",
+      description: "Sends events that were not evaluated as they are, although they may not be matches.",
     }),
   },
   resolve: (args) => {

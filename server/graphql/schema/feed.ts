@@ -55,7 +55,7 @@ const retractionMessage = Effect.fnUntraced(function* (item: MatchRetracted) {
 })
 
 const MatchRetractedType = builder.objectRef<MatchRetracted>("MatchRetracted").implement({
-  description: "A match was retracted, because a reorganisation orphaned its block or an operator rewound the network.",
+  description: "A match was retracted, because a reorg orphaned its block or an operator rewound the network.",
   interfaces: [FeedItemType],
   fields: (t) => ({
     monitor: t.exposeID("monitor", { description: "The monitor that had matched." }),

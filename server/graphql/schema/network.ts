@@ -13,7 +13,7 @@ const states = {
   STARTING: { description: "Not reading yet; `error` says what it waits for, if anything." },
   RUNNING: { description: "Reads its source and delivers." },
   DRAINING: { description: "Finishes what is in flight before it stops, pauses or rewinds." },
-  INVALIDATING: { description: "Rolls back after a reorganisation or a rewind." },
+  INVALIDATING: { description: "Rolls back after a reorg or a rewind." },
   PAUSED: { description: "Stopped until it is resumed." },
   FAILED: { description: "Cannot run as it is configured; `error` says why." },
   STANDBY: { description: "Another process runs it." },
@@ -37,7 +37,7 @@ NetworkType.implement({
     journalDepth: t.exposeInt("journalDepth", {
       nullable: true,
       description:
-        "For how many blocks before the checkpoint a reorganisation is followed and every match is kept. Null: " +
+        "For how many blocks before the checkpoint a reorg is followed and every match is kept. Null: " +
         "the server's setting.",
     }),
     names: t.field({
@@ -145,7 +145,7 @@ resourceMutations<NetworkDefinition>({
     journalDepth: {
       type: "Int",
       description:
-        "For how many blocks before the checkpoint a reorganisation is followed and every match is kept. " +
+        "For how many blocks before the checkpoint a reorg is followed and every match is kept. " +
         "Defaults to the server's setting.",
     },
     names: {

@@ -21,7 +21,7 @@ const RecognisedNodeType = builder.objectRef<RecognisedNode>("RecognisedNode").i
 const PurposeType = builder.enumType("NetworkPurpose", {
   description: "What a network is for.",
   values: {
-    ALERTS: { value: "alerts", description: "Messages come at once, and a reorganisation retracts them." },
+    ALERTS: { value: "alerts", description: "Messages come at once, and a reorg retracts them." },
     DEPOSITS: { value: "deposits", description: "Messages come when their block is final." },
   } as const,
 })

@@ -86,7 +86,7 @@ mutation("rewindNetwork", {
   scope: "admin",
   type: NetworkType,
   description:
-    "Rolls back everything after a cursor, like a reorganisation: retracts the stored matches, then reads again from " +
+    "Rolls back everything after a cursor, like a reorg: retracts the stored matches, then reads again from " +
     "there with today's monitors (or stays paused). Ask `previewRewind` first; the result's `warning` repeats its " +
     "warnings. CONFLICT for a cursor after the " +
     "checkpoint, unless only events that wait for a read hold that back. Also CONFLICT before the start, " +

@@ -242,10 +242,7 @@ const answerOf = (name: string, answer: unknown) =>
 it.each<[string, Attempt]>([
   ["the notes of a sink", sinkOf({ noDigests: TEXT, noAggregate: TEXT, warnings: [TEXT] })],
   ["the warnings of a source", Effect.suspend(() => use(definitionOf({ warnings: () => [TEXT] }).warnings))],
-  [
-    "the cause of a reorganisation",
-    answerOf("run", { _tag: "Invalidated", from: { primary: 1, secondary: 0 }, cause: TEXT }),
-  ],
+  ["the cause of a reorg", answerOf("run", { _tag: "Invalidated", from: { primary: 1, secondary: 0 }, cause: TEXT })],
   [
     "the reason of a skip",
     answerOf("scan", [

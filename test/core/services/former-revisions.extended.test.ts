@@ -101,8 +101,8 @@ for (const [name, database] of databases) {
         yield* resources.putMonitor({ ...PAYMENT, id: "other", severity: "warning" })
         chain.fork(0, "b", [], [], [])
         assert.includeMembers(yield* sent(4), [
-          "critical Theft: Removed by a reorganisation: Lost 1",
-          "info Payment: Removed by a reorganisation: Paid 2",
+          "critical Theft: Removed by a reorg: Lost 1",
+          "info Payment: Removed by a reorg: Paid 2",
         ])
         yield* counts([0, 0, 0])
       }),

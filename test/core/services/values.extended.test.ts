@@ -72,7 +72,7 @@ describe("the values of a monitor", () => {
     ["PostgreSQL", Effect.map(newDatabase, (url) => () => layerPostgres({ url }))],
   ] as const) {
     it.live(
-      `follow a reorganisation, a restart, a rewind, edits and a deletion on ${name}`,
+      `follow a reorg, a restart, a rewind, edits and a deletion on ${name}`,
       () =>
         Effect.gen(function* () {
           const [database, feed] = [yield* make, new ScriptedFeed()]

@@ -56,7 +56,7 @@ const transfersBehind = (client: PublicClient, block: bigint) =>
 
 const headOf = (chain: Chain): bigint => BigInt(chain.size - 1)
 
-describe("a devnet's reorganisations", () => {
+describe("a devnet's reorgs", () => {
   it.live("replace the newest blocks by others with transfers in them, and the traffic goes on behind them", () => {
     const { lines, layer } = capture()
     const reorgs = () => lines.flatMap((line) => (REORGANISED.test(line) ? [REORGANISED.exec(line)!.slice(1)] : []))
@@ -65,7 +65,7 @@ describe("a devnet's reorganisations", () => {
       const client = createPublicClient({ transport: http(devnet.url) })
       const seen: Array<Chain> = []
       yield* waitFor(
-        "a reorganisation is logged",
+        "a reorg is logged",
         Effect.map(read(client), (chain) => seen.push(chain)),
         () => reorgs().length > 0,
       )
@@ -74,7 +74,7 @@ describe("a devnet's reorganisations", () => {
       assert.isAtLeast(Number(last - first), 2)
       const changed = changedSince(seen, now)
       assert.isAbove(changed.length, 0)
-      // One may be mined between the look at the head and the reorganisation.
+      // One may be mined between the look at the head and the reorg.
       assert.isTrue(changed.every((number) => number >= first && number <= last + 1n))
       for (const [number, { parentHash }] of now) {
         if (number > 0n) assert.strictEqual(parentHash, now.get(number - 1n)?.hash)
@@ -108,11 +108,11 @@ describe("a devnet's reorganisations", () => {
       const wallet = makeWallet(url)
       const client = createPublicClient({ transport: http(url, { batch: true }) })
       yield* Effect.forkScoped(keepMining(wallet, 1))
-      // Without holders there are no transactions, so that many reorganisations fit into a short time.
+      // Without holders there are no transactions, so that many reorgs fit into a short time.
       yield* Effect.forkScoped(keepReorganising(wallet, [], 0n, { least: 1, most: 2 }))
       yield* waitUntil("200 are logged", () => lines.filter((line) => REORGANISED.test(line)).length >= 200)
       const head = yield* Effect.promise(() => client.getBlockNumber({ cacheTime: 0 }))
-      // No later reorganisation reaches these blocks.
+      // No later reorg reaches these blocks.
       const numbers = Array.from({ length: Number(head) - DEPTH }, (_, number) => number)
       const blockAt = (number: number) =>
         client.request({ method: "eth_getBlockByNumber", params: [toHex(number), false] })
@@ -148,7 +148,7 @@ describe("a devnet's reorganisations", () => {
       assert.deepStrictEqual(lines, Array(2).fill("devnet: it is away; the reorg is skipped"))
       yield* wallet.attempt((node) => node.request<any>({ method: "anvil_mine", params: ["0x1"] }))
       yield* waitFor(
-        "the next reorganisation is logged",
+        "the next reorg is logged",
         Effect.sync(() => lines.slice(2)),
         ({ length }) => length > 2,
       )

@@ -27,7 +27,7 @@ describe.each(["seeds", "server/devnet/simulated/seeds"])("the files in %s", (se
     for (const { module, config } of networks) {
       assert.strictEqual(module, evmRpc.name)
       const { confirmations } = Result.getOrThrow(decodeConfig(evmRpc.config, config))
-      assert.strictEqual(confirmations, 0, "a reorganisation of the newest block shall reach what was delivered")
+      assert.strictEqual(confirmations, 0, "a reorg of the newest block shall reach what was delivered")
     }
     for (const { module, config } of sinks) {
       assert.strictEqual(module, log.name)

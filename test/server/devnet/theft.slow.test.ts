@@ -20,7 +20,7 @@ const withoutDuration = (line: string) => line.replace(/ in \d[^,]*,/, ",")
 
 const ALARM = withoutDuration(printed(PAGE, "text", "[critical]").trim())
 
-const ENDING = /Resolved|reorganisation/
+const ENDING = /Resolved|reorg/
 
 const BOOKING = /^The ledger (credits|reverts) (\d+) DEVD; (\S+) now has (\S+) DEVD/gm
 
@@ -120,7 +120,7 @@ describe("the demo", () => {
       assert.match(yield* controlOf("reserve"), /^Its owner is the account .*obeys a single key/)
       assert.match(yield* controlOf("vault"), /^Its owner is the timelock .*by 2 d.*\nThe admin .* is the account/)
 
-      // The second alarm counts only after the first has ended. A reorganisation of its sample can end it too.
+      // The second alarm counts only after the first has ended. A reorg of its sample can end it too.
       yield* demo.runPrinted("devnet-theft")
       yield* assertPages(demo, () => demo.messages().findLastIndex((line) => ENDING.test(line)))
     }),
@@ -179,7 +179,7 @@ describe("the demo", () => {
     }),
   )
 
-  it.live("prints the amounts of a user's monitor in tokens, and logs one line for a reorganisation", () =>
+  it.live("prints the amounts of a user's monitor in tokens, and logs one line for a reorg", () =>
     Effect.gen(function* () {
       const cwd = yield* temporaryFolder
       cpSync(new URL("../../../seeds", import.meta.url), join(cwd, "mine"), { recursive: true })
@@ -187,7 +187,7 @@ describe("the demo", () => {
       const demo = yield* startDemo(cwd, { BLOCKWATCHER_SEEDS_DIR: "mine" })
       const { output, waitUntil } = demo
       yield* waitUntil("a match follows a retraction", () =>
-        /Removed by a reorganisation[^]*my.transfers: (?!Removed).*\n/i.test(output.stdout),
+        /Removed by a reorg[^]*my.transfers: (?!Removed).*\n/i.test(output.stdout),
       )
       assert.match(output.stdout, /my.transfers: .*\d DEVD from/i)
       assert.match(output.stdout, /devnet: a reorg replaced blocks \d+ to \d+/)

@@ -19,7 +19,7 @@ import { nextLogsOfFactory } from "../traffic.ts"
 const PLANS = ["publicnode", "quicknode", "alchemy", "infura", "arb1"] as const
 const ROUNDS = 5
 
-/** Sleeps and forks stay within the journal, in which every reorganisation must be retracted. */
+/** Sleeps and forks stay within the journal, in which every reorg must be retracted. */
 const LONGEST = 900
 
 const WATCHED = [

@@ -32,7 +32,7 @@ export type OtherNetwork = Effect.Success<ReturnType<typeof makeOtherNetwork>>
 
 /**
  * A second network, which monitors only read. It follows the time of the watched chain with a lag, and sometimes halts for longer
- * than the journal lasts. Each of its steps is a reorganisation, at times of confirmed blocks too.
+ * than the journal lasts. Each of its steps is a reorg, at times of confirmed blocks too.
  */
 export const makeOtherNetwork = Effect.fnUntraced(function* (seed: number, watched: SimulatedChain) {
   const random = new Random(seed, OTHER)

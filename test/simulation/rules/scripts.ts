@@ -8,7 +8,7 @@ import type { Simulation } from "../simulation.ts"
 import { edit, EDIT_KINDS, type EditKind } from "./edits.ts"
 
 /** The durable steps that change samples, lists or gates, and what makes a runtime take each. */
-const CAUSES: Readonly<Record<string, EditKind | "reorganisation" | "time">> = {
+const CAUSES: Readonly<Record<string, EditKind | "reorg" | "time">> = {
   change: "deposits",
   putAnswers: "own",
   mint: "vaults",
@@ -18,9 +18,9 @@ const CAUSES: Readonly<Record<string, EditKind | "reorganisation" | "time">> = {
   startSeries: "monitor",
   removeKeys: "vaults",
   setListVersion: "vaults",
-  invalidate: "reorganisation",
-  retract: "reorganisation",
-  rewind: "reorganisation",
+  invalidate: "reorg",
+  retract: "reorg",
+  rewind: "reorg",
   prune: "time",
 }
 
@@ -51,9 +51,8 @@ export const killAt = Effect.fnUntraced(function* (
   simulation.points.arm({ point, passing: 1 }, () => life.die())
   for (let attempt = 0; attempt < ATTEMPTS && !life.isOver; attempt++) {
     mine(simulation, random, random.between(1, 4))
-    if (cause !== "time")
-      yield* edit(simulation, driver, random, cause === "reorganisation" ? random.pick(EDIT_KINDS) : cause)
-    if (cause === "reorganisation") reorganise()
+    if (cause !== "time") yield* edit(simulation, driver, random, cause === "reorg" ? random.pick(EDIT_KINDS) : cause)
+    if (cause === "reorg") reorganise()
     yield* waitWhile(() => !life.isOver && simulation.committed < simulation.confirmed.number, PATIENCE_MS.read)
     yield* waitWhile(() => !life.isOver, cause === "time" ? PATIENCE_MS.time : PATIENCE_MS.follow)
   }

@@ -31,7 +31,7 @@ const TOKEN = 1
 const PER_BLOCK = 40
 
 /**
- * Runs a server against a broker through SIGKILLs of either side, a full queue and reorganisations. After each, a consumer
+ * Runs a server against a broker through SIGKILLs of either side, a full queue and reorgs. After each, a consumer
  * that deduplicates by id must hold exactly the canonical chain.
  */
 export const survivesFaults = Effect.fnUntraced(function* (broker: TestBroker) {
@@ -90,7 +90,7 @@ export const survivesFaults = Effect.fnUntraced(function* (broker: TestBroker) {
   chain.mine(3, logs)
   yield* holdsChain("at first")
   const orphaned = reorg(2)
-  yield* holdsChain("after a reorganisation")
+  yield* holdsChain("after a reorg")
   chain.restore(orphaned)
   chain.mine(2, logs)
   yield* holdsChain("when the orphaned blocks are canonical again")
@@ -102,7 +102,7 @@ export const survivesFaults = Effect.fnUntraced(function* (broker: TestBroker) {
   yield* broker.fill(11)
   yield* restart
   yield* broker.fill(null)
-  yield* holdsChain("after a full queue with a reorganisation and a SIGKILL")
+  yield* holdsChain("after a full queue with a reorg and a SIGKILL")
 
   chain.mine(10, logs)
   yield* read
@@ -111,12 +111,12 @@ export const survivesFaults = Effect.fnUntraced(function* (broker: TestBroker) {
   reorg(6)
   yield* read
   yield* broker.start
-  yield* holdsChain("after a SIGKILL of the broker with a reorganisation")
+  yield* holdsChain("after a SIGKILL of the broker with a reorg")
 
   chain.mine(20, logs)
   yield* waitForCheckpoint(server.url, "net", chain.head.number - 19)
   yield* server.kill
   reorg(15)
   yield* restart
-  yield* holdsChain("after a SIGKILL of the server with a reorganisation")
+  yield* holdsChain("after a SIGKILL of the server with a reorg")
 })

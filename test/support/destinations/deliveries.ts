@@ -33,7 +33,7 @@ export interface Said {
 
 export const retractionOf = ({ key, message }: Said): Said => ({
   key,
-  message: { ...message, retracted: true, text: `Removed by a reorganisation: ${message.text}` },
+  message: { ...message, retracted: true, text: `Removed by a reorg: ${message.text}` },
 })
 
 export const resolutionOf = ({ key, message }: Said): Said => ({

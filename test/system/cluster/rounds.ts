@@ -52,7 +52,7 @@ const PROGRESS = "select avg(checkpoint_primary)::int as block from pipelines wh
 const mine = Effect.fnUntraced(function* ({ chain, sql }: Deployment) {
   const { between, chance } = choices(100)
   for (let branch = 1; ; branch++) {
-    // Otherwise a slow machine would only work off backlogs, and never meet a reorganisation.
+    // Otherwise a slow machine would only work off backlogs, and never meet a reorg.
     yield* waitFor(
       "the networks keep up",
       sql<{ block: number }>(PROGRESS),

@@ -20,7 +20,7 @@ const transfersOf = ({ between, chance }: Choices): ReadonlyArray<LogSpec> =>
     return logOf({ kind: "transfer", from: HOLDERS[4]!, to, value })
   })
 
-/** Lets a chain go on: blocks, reorganisations, and returns to forks that were left. */
+/** Lets a chain go on: blocks, reorgs, and returns to forks that were left. */
 export const makeChainLife = (chain: SimulatedChain, choices: Choices) => {
   const { between, chance } = choices
   const forks: Array<ChainView> = []

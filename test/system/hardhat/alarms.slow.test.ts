@@ -60,7 +60,7 @@ it.live.each(CHAINS)(
         )
       const pause = Effect.promise(() => contracts.send(token, "pause()"))
       yield* chain.orphan(Effect.andThen(pause, slackShows(/paused/i)))
-      yield* slackShows(/removed by a reorganisation/i)
+      yield* slackShows(/removed by a reorg/i)
 
       /** What has paged, apart from the pause and its retraction. */
       const pages = Effect.sync(() =>

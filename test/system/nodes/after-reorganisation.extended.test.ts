@@ -4,7 +4,7 @@ import { batchLimit } from "../../../server/devnet/simulated/faults/capacity.ts"
 import { waitUntil } from "../../support/wait.ts"
 import { makeNodePool } from "./scenario.ts"
 
-describe("after a reorganisation, evm-rpc", () => {
+describe("after a reorg, evm-rpc", () => {
   it.live("keeps its socket and the batch size that it learned", () =>
     Effect.gen(function* () {
       const pool = yield* makeNodePool(1, { blocks: 20 })

@@ -31,7 +31,7 @@ it.live("the audit reads across gaps", () =>
   }),
 )
 
-it.live("a reorganisation may empty a height or fill one", () =>
+it.live("a reorg may empty a height or fill one", () =>
   Effect.gen(function* () {
     const skipped = new Set<number>()
     const pool = yield* makeNodePool(1, { blocks: 20, chain: { skips: (number) => skipped.has(number) } })

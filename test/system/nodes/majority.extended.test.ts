@@ -36,7 +36,7 @@ scenario("a node on a fork of its own", { fault: () => ownFork(1, 80), lineups: 
 
 describe("one of three nodes on a fork of its own", () => {
   for (const place of [0, 2])
-    it.live(`is outvoted and named, through start, restart and reorganisation (URL ${place + 1})`, () =>
+    it.live(`is outvoted and named, through start, restart and reorg (URL ${place + 1})`, () =>
       Effect.gen(function* () {
         const pool = yield* makeNodePool(3)
         pool.nodes[place]!.misbehave(ownFork(1, 80))

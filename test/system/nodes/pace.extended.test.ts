@@ -9,7 +9,7 @@ describe("a chain with several blocks per poll", () => {
     ["alone, with ws_url", 1, true, 3],
     ["next to a second node, with ws_url", 2, true, 0],
   ] as const)
-    it.live(`is read several blocks at once, through restart and reorganisation (${lineup})`, () =>
+    it.live(`is read several blocks at once, through restart and reorg (${lineup})`, () =>
       Effect.gen(function* () {
         const pool = yield* makeNodePool(count, { blocks: 20, config: { poll_interval_ms: 40, confirmations } })
         const node = pool.nodes[0]!
@@ -43,7 +43,7 @@ describe("a chain with several blocks per poll", () => {
     )
 })
 
-it.live("with ws_url, a reorganisation to a shorter fork is retracted without a poll", () =>
+it.live("with ws_url, a reorg to a shorter fork is retracted without a poll", () =>
   Effect.gen(function* () {
     const pool = yield* makeNodePool(1, { blocks: 20, config: { poll_interval_ms: 3_600_000 } })
     const node = pool.nodes[0]!

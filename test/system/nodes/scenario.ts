@@ -146,7 +146,7 @@ export const makeNodePool = Effect.fnUntraced(function* (count: number, options:
 
 export type NodePool = Effect.Success<ReturnType<typeof makeNodePool>>
 
-/** Catches up, follows the head, restarts after a reorganisation, and reorganises again. Checks the webhook at each step. */
+/** Catches up, follows the head, restarts after a reorg, and reorganises again. Checks the webhook at each step. */
 export const playLifecycle = Effect.fnUntraced(function* (pool: NodePool) {
   yield* Effect.scoped(
     Effect.gen(function* () {

@@ -2,7 +2,7 @@ import { addressOf, transfer, TRANSFER } from "../../../server/devnet/simulated/
 import type { TransactionSpec } from "../../../server/devnet/simulated/pool.ts"
 import type { LogSpec, SimulatedBlock } from "../../../server/devnet/simulated/view.ts"
 
-/** What blocks contain, what the monitor selects, and how the two are compared. `fork` counts the reorganisations. */
+/** What blocks contain, what the monitor selects, and how the two are compared. `fork` counts the reorgs. */
 export interface Traffic {
   readonly selector: unknown
   readonly logs?: (block: number, fork: number) => ReadonlyArray<LogSpec>

@@ -57,7 +57,7 @@ export const keyListsOf = ({ gate: compiled, lists }: CompiledMonitor, progress:
   if (all.length === 0) return null
   // An absence cannot wait: in a batch that goes beyond the head, it would fire for the hits that the list has dropped.
   const lastDue = gate.type === "edge" && lists.marks !== null ? dueEntries(lists.marks, all, progress) : () => Infinity
-  // It is the same in every primary, so that a reorganisation does not fire a removed key again.
+  // It is the same in every primary, so that a reorg does not fire a removed key again.
   const timeline: Timeline = { ...PRESENT, removesFrom: (seq) => (seq > lastDue() ? Infinity : -Infinity) }
   const has = (use: ListUse, text: string) => {
     const list = lists.get(use)

@@ -10,7 +10,7 @@ import { readHeld } from "./read.ts"
  * Whether a sink still needs the announcement of an alert. A pager is not woken for what somebody has acknowledged. Nor
  * does it get the start of an alert whose update is about to follow, or has taken its place, because each would open an
  * incident.
- * @param isReopened whether a reorganisation has taken back the alert's resolution
+ * @param isReopened whether a reorg has taken back the alert's resolution
  */
 const isNeeded = Effect.fnUntraced(function* ({ id, cursor, payload }: NewMatch, sink: string, isReopened: boolean) {
   const { network, storage, sinkHandle } = yield* OwnedNetwork
@@ -36,7 +36,7 @@ const isNeeded = Effect.fnUntraced(function* ({ id, cursor, payload }: NewMatch,
 
 /**
  * Takes out of announcements the sinks that do not need them. Such a sink counts as told, and so gets what follows.
- * @param reopened the ids of the alerts whose resolution a reorganisation has taken back
+ * @param reopened the ids of the alerts whose resolution a reorg has taken back
  */
 export const withoutNeedless = Effect.fnUntraced(function* (
   announcements: ReadonlyArray<NewMatch>,

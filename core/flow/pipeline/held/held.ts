@@ -32,7 +32,7 @@ import { readHeld } from "./read.ts"
 const MAX_CHANGES = 10
 
 /**
- * Chooses the changes of control or code that are sent. They are the oldest, because a reorganisation that retracts those
+ * Chooses the changes of control or code that are sent. They are the oldest, because a reorg that retracts those
  * retracts the listed ones too.
  */
 const changesToSend = (held: ReadonlyArray<HeldMatch>): ReadonlySet<HeldMatch> => {

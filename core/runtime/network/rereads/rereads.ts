@@ -43,7 +43,7 @@ const runJob = Effect.fnUntraced(function* (first: Reread) {
 
 /**
  * Runs the stored rereads of a network for as long as this process owns it. They outlast the network's pipelines, so
- * that a reorganisation at the head does not make a gate count from the beginning.
+ * that a reorg at the head does not make a gate count from the beginning.
  */
 export const runRereads = Effect.gen(function* () {
   const { condition } = yield* SupervisedNetwork

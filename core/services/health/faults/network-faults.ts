@@ -90,7 +90,7 @@ const ofOrphans = ({ id, orphans }: NetworkConditions): ReadonlyArray<Fault> =>
       kind: "sink",
       resource: sink,
       network: id,
-      text: `its receiver may hold ${counted(matches, "match", "matches")} of network ${id} that a reorganisation removed`,
+      text: `its receiver may hold ${counted(matches, "match", "matches")} of network ${id} that a reorg removed`,
     }),
   )
 
@@ -112,7 +112,7 @@ const ofGaps = ({ id: resource, gaps = [] }: NetworkConditions): ReadonlyArray<F
   )
 
 export const journalGapFault = ({ network: resource, primary, since }: JournalGap): Fault => {
-  const text = `a reorganisation went deeper than its journal_depth, and only the stored matches after block ${primary} were retracted. Receivers may hold orphaned matches, and lack those of the new chain`
+  const text = `a reorg went deeper than its journal_depth, and only the stored matches after block ${primary} were retracted. Receivers may hold orphaned matches, and lack those of the new chain`
   return faultOf("journal_gap", { kind: "network", resource, instance: `${since}`, text, since })
 }
 

@@ -45,7 +45,7 @@ export const revise = (
   if (!isOfControl(made) && (made.goneAt !== undefined || made.covers?.some((one) => displaced.includes(one))))
     return null
   if (isPartial) return made
-  // A reorganisation has undone the block in which the monitor's subject was found.
+  // A reorg has undone the block in which the monitor's subject was found.
   if ((made.added?.primary ?? -1) >= undoneFrom) return null
   if (!isOfControl(made)) return made
   const { goneAt = now } = made

@@ -79,7 +79,7 @@ export const makeEmitter = (parts: FollowerParts) => {
     yield* emit({ events: [], upTo: cursor, resume: [], interests: version, pending, records }, "all")
   })
 
-  /** Stores a fact about the chain. Its cursor is the network's start, so that no reorganisation removes it. */
+  /** Stores a fact about the chain. Its cursor is the network's start, so that no reorg removes it. */
   const record = (id: RecordId): Effect.Effect<void> =>
     emitRecords([{ ...id, cursor: minCursor(run.resume.start ?? startOf(0), cursor) }])
 

@@ -1,5 +1,5 @@
 /*
- * Follows an EVM chain for one run. Each `step` polls the head, looks for a reorganisation and emits the next blocks.
+ * Follows an EVM chain for one run. Each `step` polls the head, looks for a reorg and emits the next blocks.
  *
  * The follower rolls nothing back. It returns `Invalidated`, and the runtime starts a new run after the rollback.
  */

@@ -65,7 +65,7 @@ export const makeParts = (given: RunParts, next: () => number, record: (id: Reco
     chain.readCheck.track(routing)
     return chain.unserved.served(routing)
   })
-  // Keep a hash for every block in which a reorganisation is followed.
+  // Keep a hash for every block in which a reorg is followed.
   const known = new HashWindow(Math.max(KEPT_HASHES, run.resume.depth + 1), run.resume.anchors)
   const confirmations = new Confirmations(config.confirmations, chain.nodes, run.resume.records, record)
   const recent = new RecentHeaders(chain)

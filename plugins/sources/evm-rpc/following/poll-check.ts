@@ -30,7 +30,7 @@ export const makePollCheck = (parts: FollowerParts, next: () => number) => {
       : NEAR_BLOCKS
 
   /**
-   * Whether a head suggests a reorganisation: it has a different hash at an emitted height, or in place of the last
+   * Whether a head suggests a reorg: it has a different hash at an emitted height, or in place of the last
    * head. A lower head alone does not. After the confirmations were raised, every new head does for a while, because no
    * block is read whose link would show a fork.
    */

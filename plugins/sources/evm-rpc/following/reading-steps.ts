@@ -30,14 +30,14 @@ import { advanced, idle } from "./step.ts"
 /** Ranges that are read before the head is asked for again. */
 const ROUND_RANGES = 64
 
-/** Nodes see a reorganisation at different moments, so a block that does not link is an error only after this many polls. */
+/** Nodes see a reorg at different moments, so a block that does not link is an error only after this many polls. */
 const UNLINKED_POLLS = 3
 
 export const makeReadingSteps = (parts: FollowerParts, emitter: Emitter, { prove, highest }: PollCheck) => {
   const { chain, config, run, ahead, poller, depths, headFirst, known, forks } = parts
   const { factories, currentRouting, sampler, deferrals, audit } = parts
   const { cursor, next, emitRead } = emitter
-  /** Whether the newest block that was emitted lies deeper than a reorganisation is expected to reach. */
+  /** Whether the newest block that was emitted lies deeper than a reorg is expected to reach. */
   let isDeep = false
   /** Whether the emitted blocks must be checked again once the next range has been read. */
   let isRecheckDue = false
@@ -93,7 +93,7 @@ export const makeReadingSteps = (parts: FollowerParts, emitter: Emitter, { prove
   /** Catches up towards `deepEnd`, with ranges that `RangesAhead` reads in parallel. */
   const deep = Effect.fnUntraced(function* (deepEnd: number) {
     if (!isDeep) {
-      // The chain advanced far since the last read, so check the emitted blocks for a reorganisation first.
+      // The chain advanced far since the last read, so check the emitted blocks for a reorg first.
       const invalidated = yield* forks.check
       if (invalidated !== null) return invalidated
       isDeep = true

@@ -22,7 +22,7 @@ import { OnSlowFailover } from "../rpc/nodes.ts"
 import type { Selector } from "../selectors/selector.ts"
 import { cutGaps } from "../sampling/across-gap.ts"
 
-/** Follows the chain after `resume` until a reorganisation replaces emitted blocks. Reports and retries RPC failures. */
+/** Follows the chain after `resume` until a reorg replaces emitted blocks. Reports and retries RPC failures. */
 export const runChain = Effect.fnUntraced(function* (
   untracked: Chain,
   config: Config,

@@ -87,7 +87,7 @@ const scanOnce = (
     return { ...batch, pending: sampler.withPending(read.routing.pending), ...(caveats.size > 0 && { caveats }) }
   })
 
-  /** Blocks that a reorganisation may replace are yielded together, once all are known to be on one fork. */
+  /** Blocks that a reorg may replace are yielded together, once all are known to be on one fork. */
   const near = Effect.fnUntraced(function* (head: number) {
     const next = Math.min(range.to, at + NEAR_BATCH - 1)
     const end = next <= head - NEAR_BLOCKS ? next : range.to

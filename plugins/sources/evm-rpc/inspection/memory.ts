@@ -29,7 +29,7 @@ const toRemembered = (settings: typeof RememberedSettings.Type) =>
   Struct.pick(settings, ["traffic", "administrators", "members", "restricted"])
 
 const Memory = Schema.Struct({
-  /** The heads of the inspections that a reorganisation could still undo, newest first. */
+  /** The heads of the inspections that a reorg could still undo, newest first. */
   heads: Schema.Array(Schema.Struct({ number: Schema.Finite, hash: Schema.String })),
   /** The last block whose transfers need no further search. */
   searchedTo: Schema.Finite,
@@ -103,7 +103,7 @@ const KEEPS_CODE_MS = 7 * 86_400_000
 
 export const readMemory = (stored: Json): Memory | null => Option.getOrNull(Schema.decodeUnknownOption(Memory)(stored))
 
-/** Reads the memory of the last inspection, without what a reorganisation has undone. Gives null for a first inspection. */
+/** Reads the memory of the last inspection, without what a reorg has undone. Gives null for a first inspection. */
 export const recall = Effect.fnUntraced(function* (
   nodes: Nodes,
   head: Header,

@@ -70,13 +70,13 @@ export interface Chain {
     known: AnsweredLogs | null,
   ) => Reading<BlockLogs>
   /**
-   * What `routing` needs of a range that no reorganisation is expected to reach, from one node.
+   * What `routing` needs of a range that no reorg is expected to reach, from one node.
    *
    * @param avoid asked last
    */
   readonly range: (range: Range, routing: Routing, avoid: RpcNode | null) => Reading<RangeContents>
   /**
-   * Reads only the logs of a range that no reorganisation is expected to reach. Prefers `by`, and returns the node that
+   * Reads only the logs of a range that no reorg is expected to reach. Prefers `by`, and returns the node that
    * answered.
    */
   readonly logsBetween: (

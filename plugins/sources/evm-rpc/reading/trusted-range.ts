@@ -1,7 +1,7 @@
 /*
  * Reads blocks near the head for `trust_logs`, without the headers between their ends.
  *
- * The last block is known before the logs are asked for, so a reorganisation in between orphans it, and either that request or
+ * The last block is known before the logs are asked for, so a reorg in between orphans it, and either that request or
  * the next poll shows this. The first block comes in one request with the last, as one URL may lead to machines on two forks.
  *
  * A gateway may serve logs from a replica that lags, and that answers `[]` for the blocks it lacks. A header does not reveal

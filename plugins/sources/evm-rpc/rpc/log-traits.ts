@@ -1,6 +1,6 @@
 /*
  * What has been learned about how a node answers `eth_getLogs`. It is kept in memory for as long as the source is, and only
- * a reorganisation makes it forget some of it sooner.
+ * a reorg makes it forget some of it sooner.
  */
 import { Semaphore } from "effect"
 import { backoff } from "../../../../core/plugin/index.ts"
@@ -124,7 +124,7 @@ export class LogTraits {
     Object.assign(this, TRANSITIONS[cause](this))
   }
 
-  /** Forgets what a reorganisation after `block` may have made untrue. */
+  /** Forgets what a reorg after `block` may have made untrue. */
   forgetFork(block: number): void {
     this.learn("reorganised")
     if (this.prunedBefore > block) this.prunedBefore = 0

@@ -26,7 +26,7 @@ export interface RpcNode extends JsonRpc.RpcNode<number> {
 
 export type Nodes = JsonRpc.Nodes<RpcNode>
 
-/** Forgets what a reorganisation after `block` may have made untrue. The node's limits, health and traits stay. */
+/** Forgets what a reorg after `block` may have made untrue. The node's limits, health and traits stay. */
 export const forgetFork = (node: RpcNode, block: number): void => {
   JsonRpc.forgetFork(node, block)
   node.logs.forgetFork(block)

@@ -46,7 +46,7 @@ const planPast = Effect.fnUntraced(
     const blocks = [first!, ...headers.filter(({ number }) => number < last), end!].filter(isBlock)
     return { blocks, problem: thinning > 1 ? THINNED : null } satisfies Past
   },
-  // Blocks also look missing after a reorganisation. The batch must then be read again.
+  // Blocks also look missing after a reorg. The batch must then be read again.
   (planning, _, fork) =>
     Effect.catchTag(planning, "RpcFailure", (failure) =>
       failure.kind === "missing"

@@ -121,7 +121,7 @@ export class SampleReader {
         ? 1
         : failures + 1
       if (due.every(({ isComplete }) => isComplete)) break
-      // An outage or a reorganisation must not cause a sample to be skipped: the caller reads these blocks again.
+      // An outage or a reorg must not cause a sample to be skipped: the caller reads these blocks again.
       yield* fork.verify
       const open = due.filter(({ isOpen, route }) => isOpen && !this.#failing.has(route))
       if (failures >= ATTEMPTS || open.length === 0) break

@@ -101,7 +101,7 @@ const WAITS: Readonly<Record<NetworkPurpose | "local", Wait>> = {
   },
   alerts: {
     confirmations: 0,
-    summary: "Blocks are read at once, and a reorganisation retracts their messages.",
+    summary: "Blocks are read at once, and a reorg retracts their messages.",
     comment:
       "Alarms come at once, and are retracted if their block is replaced. To credit deposits, give the sink that does so confirmations: finalized, and remove any head_first here.",
   },

@@ -132,7 +132,7 @@ class LogReader {
 
   log(answer: unknown): Log {
     const raw = readObject(answer, "a log")
-    if (raw["removed"] === true) throw new MalformedAnswer("a log is marked as removed by a reorganisation")
+    if (raw["removed"] === true) throw new MalformedAnswer("a log is marked as removed by a reorg")
     return new ParsedLog({
       block: this.#block(raw["blockNumber"]),
       blockHash: this.#blockHash(raw["blockHash"]),

@@ -59,7 +59,7 @@ export const isWithin = ({ from, to }: Blocks, block: number | null): boolean =>
 const dateOf = (ms: number | undefined) => (ms === undefined ? null : new Date(ms))
 
 /**
- * Backtests all monitors of the ledger in one read. It begins again after a reorganisation, or if the server is busy.
+ * Backtests all monitors of the ledger in one read. It begins again after a reorg, or if the server is busy.
  *
  * @param booked the ids of the matches and payments whose payloads are not kept, to save memory
  */

@@ -81,7 +81,7 @@ const BY_ID: ReadonlyArray<Rule> = [
   { keyOf: ({ facts }) => facts?.paymentId ?? null, keysOf: ({ id }) => [id] },
 ]
 
-/** The rules for entries without a payment's id. A rename or a reorganisation changes the ids of their matches. */
+/** The rules for entries without a payment's id. A rename or a reorg changes the ids of their matches. */
 const BY_CONTENT: ReadonlyArray<Rule> = [
   {
     keyOf: ({ facts }) => (facts?.paymentId === null ? eventOf(facts) : null),

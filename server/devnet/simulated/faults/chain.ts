@@ -107,7 +107,7 @@ export const unknownHashes = (): NodeFault => ({
 
 /**
  * A node that sometimes returns its head with a wrong hash.
- * Response: A second read must confirm a reorganisation, from another node if possible.
+ * Response: A second read must confirm a reorg, from another node if possible.
  */
 export const otherHashes = (seed: number, share = 0.3): NodeFault => {
   let asked = 0
@@ -156,7 +156,7 @@ export const ownFork = (seed: number, depth = 3): NodeFault => {
 /**
  * Serves another chain under another id.
  * Response: It is excluded, and probed until it serves the right chain. If it is the only node, the network waits and sets
- * `error`. The chain id is checked before a reorganisation counts, before the first block is read, and when the head
+ * `error`. The chain id is checked before a reorg counts, before the first block is read, and when the head
  * jumps. A copy of the chain with another id goes unnoticed while its blocks continue those that were read.
  */
 export const otherChain = (chain: ChainView): NodeFault => ({

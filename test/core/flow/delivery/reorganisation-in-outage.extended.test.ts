@@ -32,7 +32,7 @@ const sinkDownAt = (nth: number, seconds: number, buffer: "MEMORY" | "DURABLE") 
   return { id, outage, ...listener(id, { buffer, retry: defaultRetry, before }) }
 }
 
-describe.each(["DURABLE", "MEMORY"] as const)("a %s sink that goes down at any point of a reorganisation", (buffer) => {
+describe.each(["DURABLE", "MEMORY"] as const)("a %s sink that goes down at any point of a reorg", (buffer) => {
   for (const seconds of [1, 20, 300]) {
     it.effect(`holds no orphaned match and loses no match a minute after an outage of ${seconds} s`, () =>
       Effect.gen(function* () {

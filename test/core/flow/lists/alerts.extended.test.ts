@@ -38,7 +38,7 @@ describe("the alerts of a monitor with a list", () => {
     }),
   )
 
-  it.live("end if a reorganisation reopens them after their member was removed", () =>
+  it.live("end if a reorg reopens them after their member was removed", () =>
     Effect.gen(function* () {
       const { chain, start, storage } = yield* makeListNetwork({
         chain: new SimulatedChain().mine(1, send(1, OPEN)).mine(1, send(1, CLOSE)),

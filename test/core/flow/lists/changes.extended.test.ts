@@ -16,7 +16,7 @@ describeEachDatabase("changes of a list on %s", (name) => {
       ? Effect.sync(() => layerSqlite({ path: ":memory:" }))
       : Effect.map(newDatabase, (url) => layerPostgres({ url }))
 
-  it.live("count from the next block, whichever process makes them, across a restart and a reorganisation", () =>
+  it.live("count from the next block, whichever process makes them, across a restart and a reorg", () =>
     Effect.gen(function* () {
       const { chain, start, receives } = yield* makeListNetwork({ database: yield* newStorage })
       const [first, other] = [yield* start(), yield* start(Effect.never)]
@@ -40,7 +40,7 @@ describeEachDatabase("changes of a list on %s", (name) => {
     }),
   )
 
-  it.live("move an address after the head with each payment in one list, across a restart and a reorganisation", () =>
+  it.live("move an address after the head with each payment in one list, across a restart and a reorg", () =>
     Effect.gen(function* () {
       const { chain, start, receives } = yield* makeListNetwork({
         database: yield* newStorage,

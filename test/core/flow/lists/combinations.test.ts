@@ -15,7 +15,7 @@ const payTwice = (block: number) => [
 const twice = (...lines: ReadonlyArray<string>) => [...lines, ...lines]
 
 describe("a monitor with a list", () => {
-  it.live("gets earlier native transfers from stored traces, and retracts them after a reorganisation", () =>
+  it.live("gets earlier native transfers from stored traces, and retracts them after a reorg", () =>
     Effect.gen(function* () {
       const { chain, node, start, receives } = yield* makeListNetwork({
         chain: new SimulatedChain().mine(3, [], payTwice),

@@ -95,11 +95,11 @@ describe("marks", () => {
   const resolved = alertOf({ status: "resolved" })
 
   it("say what became of a match, before the default sentence or the monitor's", () => {
-    assert.strictEqual(textOf(one, { retracted: true }), `Removed by a reorganisation: ${ONE}`)
+    assert.strictEqual(textOf(one, { retracted: true }), `Removed by a reorg: ${ONE}`)
     assert.strictEqual(textOf(one, { match: resolved }), `Resolved after 42 min: ${ONE}`)
     assert.strictEqual(
       textOf(one, { match: resolved, retracted: true, sentence: "See\nhttps://wiki.example" }),
-      "Removed by a reorganisation, so this no longer ends the alert: Resolved after 42 min: See https://wiki.example",
+      "Removed by a reorg, so this no longer ends the alert: Resolved after 42 min: See https://wiki.example",
     )
     assert.strictEqual(textOf(one, { sentence: " \n" }), ONE)
     const monitor = { title: "⚠️ Outflow", severity: "critical", labels: { team: "security" } }

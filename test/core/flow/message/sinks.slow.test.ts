@@ -49,7 +49,7 @@ describe("a webhook's template", () => {
       feed.fork(0, "b", [], [])
       const [match, retraction] = (yield* bodies(2)).map((body) => JSON.parse(body).text)
       assert.strictEqual(match, 'A "b": Got 7')
-      assert.match(retraction, /^A "b": Removed by a reorganisation.*Got 7$/)
+      assert.match(retraction, /^A "b": Removed by a reorg.*Got 7$/)
     }),
   )
 

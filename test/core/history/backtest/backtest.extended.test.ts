@@ -115,7 +115,7 @@ describe("a backtest", () => {
     }),
   )
 
-  it.live("fails if a reorganisation replaces what it has reported", () =>
+  it.live("fails if a reorg replaces what it has reported", () =>
     Effect.gen(function* () {
       const { resources, chain, node } = yield* start(100, { max_block_range: 10 })
       let isReplaced = false
@@ -125,7 +125,7 @@ describe("a backtest", () => {
         return void chain.reorg(95, { logs: "same" })
       }
       const error = yield* Effect.flip(backtest(resources, transfers, { from: 1 }))
-      assert.match(error.message, /a reorganisation replaced block \d+ during the backtest; run it again/)
+      assert.match(error.message, /a reorg replaced block \d+ during the backtest; run it again/)
     }),
   )
 

@@ -63,47 +63,40 @@ for (const { name, storage: layer } of DATABASES) {
       }).pipe(Effect.provide(layer)),
     )
 
-    it.live(
-      "resolve the alerts of a deleted monitor, also one that a reorganisation reopens, then prune its rows",
-      () =>
-        Effect.gen(function* () {
-          const storage = yield* Storage
-          const { chain, read, reorganise, prune, matches } = yield* makeStepper("net", [edge])
-          chain.add(1, [{ key: "a", value: 1 }])
-          chain.add(2, [
-            { key: "b", value: 1 },
-            { key: "c", value: 50 },
-          ])
-          chain.add(3, [{ key: "a", value: 50 }])
-          yield* read()
-          yield* storage.change({ deleteMonitors: ["net-0"] })
-          chain.add(4, [{ key: "c", value: 1 }])
-          yield* read()
-          assert.deepStrictEqual((yield* matches).map(brief), [
-            "1 firing",
-            "2 firing",
-            "3 resolved",
-            "2 monitor_deleted",
-          ])
-          yield* prune(2)
-          yield* reorganise(2)
-          for (let time = 3; time < 10; time++) chain.add(time)
-          yield* read()
-          assert.deepStrictEqual((yield* matches).map(brief), [
-            "1 firing",
-            "2 firing",
-            "2 monitor_deleted",
-            "1 monitor_deleted",
-          ])
-          yield* prune(2)
-          assert.deepStrictEqual(
-            yield* storage.keyStates(
-              "net",
-              ["a", "b", "c"].map((key) => ({ series: 1, key })),
-            ),
-            [],
-          )
-        }).pipe(Effect.provide(layer)),
+    it.live("resolve the alerts of a deleted monitor, also one that a reorg reopens, then prune its rows", () =>
+      Effect.gen(function* () {
+        const storage = yield* Storage
+        const { chain, read, reorganise, prune, matches } = yield* makeStepper("net", [edge])
+        chain.add(1, [{ key: "a", value: 1 }])
+        chain.add(2, [
+          { key: "b", value: 1 },
+          { key: "c", value: 50 },
+        ])
+        chain.add(3, [{ key: "a", value: 50 }])
+        yield* read()
+        yield* storage.change({ deleteMonitors: ["net-0"] })
+        chain.add(4, [{ key: "c", value: 1 }])
+        yield* read()
+        assert.deepStrictEqual((yield* matches).map(brief), ["1 firing", "2 firing", "3 resolved", "2 monitor_deleted"])
+        yield* prune(2)
+        yield* reorganise(2)
+        for (let time = 3; time < 10; time++) chain.add(time)
+        yield* read()
+        assert.deepStrictEqual((yield* matches).map(brief), [
+          "1 firing",
+          "2 firing",
+          "2 monitor_deleted",
+          "1 monitor_deleted",
+        ])
+        yield* prune(2)
+        assert.deepStrictEqual(
+          yield* storage.keyStates(
+            "net",
+            ["a", "b", "c"].map((key) => ({ series: 1, key })),
+          ),
+          [],
+        )
+      }).pipe(Effect.provide(layer)),
     )
   })
 }

@@ -23,7 +23,7 @@ for (const { name, runs, storage } of DATABASES) {
         share: isLong ? 0.06 : 0.3,
       },
     ])(
-      "$kinds equal a naive fold in random histories of batches, kills, late events, reorganisations and pruning",
+      "$kinds equal a naive fold in random histories of batches, kills, late events, reorgs and pruning",
       ({ lineup, share }) =>
         Effect.gen(function* () {
           for (let history = 0; history * lineup.gates.length < runs * share; history++)

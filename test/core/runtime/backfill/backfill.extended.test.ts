@@ -146,7 +146,7 @@ describeEachDatabase("a backfill on %s", (name) => {
     }),
   )
 
-  it.live("reads again what a reorganisation replaces before the network's start", () =>
+  it.live("reads again what a reorg replaces before the network's start", () =>
     Effect.gen(function* () {
       const [live, past] = [receiver("live"), receiver("past")]
       const chain = new SimulatedChain().mine(31, (block) => (block === 28 || block === 29 ? [] : paying(block)))

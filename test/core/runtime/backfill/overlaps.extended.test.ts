@@ -71,7 +71,7 @@ describeEachDatabase("a backfill among other work on %s", (name) => {
     }),
   )
 
-  it.live("fails if a reorganisation reaches its range after the monitor has changed", () =>
+  it.live("fails if a reorg reaches its range after the monitor has changed", () =>
     Effect.gen(function* () {
       const past = receiver("past")
       const chain = new SimulatedChain().mine(31, paying)

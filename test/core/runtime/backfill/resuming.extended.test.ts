@@ -125,7 +125,7 @@ describe("a backfill that is interrupted", () => {
     }),
   )
 
-  it.live("names the sinks of an earlier one, which a reorganisation leaves without matches", () =>
+  it.live("names the sinks of an earlier one, which a reorg leaves without matches", () =>
     Effect.gen(function* () {
       const sinks = ["live", "first", "second"].map((id) => receiver(id).sink)
       const backfiller = yield* makeBackfiller(yield* newSqlite, {

@@ -327,7 +327,7 @@ describe("coverage begins when a watch is stored", () => {
     }),
   )
 
-  it.live("also if a reorganisation then replaces blocks that the network has not read yet", () =>
+  it.live("also if a reorg then replaces blocks that the network has not read yet", () =>
     Effect.gen(function* () {
       const harness = yield* startLateWatch
       const { chain, safe, owned, node } = harness

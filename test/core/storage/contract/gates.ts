@@ -379,7 +379,7 @@ export const gates = (test: Test): void => {
       assert.deepStrictEqual(ids(retracted).toSorted(), ["m-3-0", "m-40-0"])
     }))
 
-  test("a hit that a reorganisation can still remove expires no earlier hit", () =>
+  test("a hit that a reorg can still remove expires no earlier hit", () =>
     Effect.gen(function* () {
       const { storage, owner } = yield* watched()
       yield* storage.mint(

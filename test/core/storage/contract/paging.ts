@@ -40,7 +40,7 @@ const makeChain = Effect.fnUntraced(function* (network: string, random: Generato
   const items: Array<Item> = []
   let trimmed = 0
   let head = 0
-  /** No reorganisation goes before this. */
+  /** No reorg goes before this. */
   let final = 0
 
   const found = (primary: number, secondary: number, name = NAMES[random.below(NAMES.length)]!) => {

@@ -307,7 +307,7 @@ describe("the amqp sink", () => {
       }),
     )
 
-    it.effect("leaves a consumer with the canonical chain after SIGKILLs, a full queue and reorganisations", () =>
+    it.effect("leaves a consumer with the canonical chain after SIGKILLs, a full queue and reorgs", () =>
       Effect.gen(function* () {
         const rabbit = yield* Rabbit
         const queue = yield* rabbit.declare()

@@ -39,7 +39,7 @@ describe.each(CHATS)("$name", (service) => {
   const replyTo = (id: number) => (service.replies ? id : null)
 
   layer(pluginServices())((it) => {
-    it.effect("speaks of no reorganisation for a source that is no chain", () =>
+    it.effect("speaks of no reorg for a source that is no chain", () =>
       Effect.gen(function* () {
         const { chat, send } = yield* start(service)
         const all = Array.from({ length: 20 }, (_, i): Said => ({ ...match, key: `${i}` }))
@@ -49,11 +49,11 @@ describe.each(CHATS)("$name", (service) => {
         })
         for (const said of [[match], [correctionOf(match)], all, all.map(correctionOf)]) yield* send(...said)
         assert.include(chat.messages.at(-1)!.text, "20 matches removed by a correction")
-        assert.notInclude(chat.messages.map(({ text }) => text).join(), "reorganisation")
+        assert.notInclude(chat.messages.map(({ text }) => text).join(), "reorg")
       }),
     )
 
-    it.effect("posts a match, and corrects it after a reorganisation", () =>
+    it.effect("posts a match, and corrects it after a reorg", () =>
       Effect.gen(function* () {
         const { chat, send, receipts } = yield* start(service)
         yield* send(match)
@@ -73,11 +73,11 @@ describe.each(CHATS)("$name", (service) => {
         yield* send(retractionOf({ ...match, message: aMessage({ title: "Another title" }) }))
         const [original, reply] = chat.messages
         assert.lengthOf(chat.messages, 2)
-        assert.include(reply!.text, `Removed by a reorganisation: ${match.message.text}`)
+        assert.include(reply!.text, `Removed by a reorg: ${match.message.text}`)
         assert.strictEqual(reply!.parent, replyTo(1))
         if (!service.edits) return
         assert.strictEqual(original!.struck, match.message.text)
-        assert.match(original!.text, /^↩️ Large outflow\n.*\nRemoved by a reorganisation\n[^]*19,000,000/)
+        assert.match(original!.text, /^↩️ Large outflow\n.*\nRemoved by a reorg\n[^]*19,000,000/)
         assert.notInclude(reply!.text, "19,000,000")
       }),
     )
@@ -126,7 +126,7 @@ describe.each(CHATS)("$name", (service) => {
 
         yield* send(...all.map(retractionOf))
         assert.lengthOf(chat.messages, 5)
-        assert.match(chat.messages[4]!.text, /^↩️ 202 matches removed by a reorganisation\n/)
+        assert.match(chat.messages[4]!.text, /^↩️ 202 matches removed by a reorg\n/)
         assert.deepStrictEqual([chat.messages[4]!.parent, chat.messages[3]!.edits], [replyTo(4), 0])
       }),
     )
@@ -182,11 +182,8 @@ describe.each(CHATS)("$name", (service) => {
         )
         assert.lengthOf(chat.messages, 1)
         const { text } = chat.messages[0]!
-        assert.match(text, /^🔴 31 matches, 1 match removed by a reorganisation, 1 resolved\n/)
-        assert.match(
-          text,
-          /Firing again.*price is 3[^]*Removed by a reorganisation: 5 ETH[^]*gas is 9 → Resolved after/,
-        )
+        assert.match(text, /^🔴 31 matches, 1 match removed by a reorg, 1 resolved\n/)
+        assert.match(text, /Firing again.*price is 3[^]*Removed by a reorg: 5 ETH[^]*gas is 9 → Resolved after/)
         yield* send(resolutionOf(back))
         assert.strictEqual(chat.messages[1]!.parent, replyTo(1))
       }),
@@ -346,7 +343,7 @@ describe.each(CHATS)("$name", (service) => {
           }
           yield* send(retractionOf(match))
           assert.deepInclude(chat.messages.at(-1)!, { id: 2, parent: null })
-          assert.match(chat.messages.at(-1)!.text, /Removed by a reorganisation: 250,000[^]*19,000,000/)
+          assert.match(chat.messages.at(-1)!.text, /Removed by a reorg: 250,000[^]*19,000,000/)
           assert.isTrue(chat.messages.every(({ edits }) => edits === 0))
         }),
     )
@@ -387,7 +384,7 @@ describe.each(CHATS)("$name", (service) => {
             chat.messages.map(({ edits }) => edits),
             [1, 0, 0, 0],
           )
-          assert.match(chat.messages[0]!.text, /^↩️ Large outflow\nRemoved by a reorganisation\n250,000/)
+          assert.match(chat.messages[0]!.text, /^↩️ Large outflow\nRemoved by a reorg\n250,000/)
         }),
     )
 

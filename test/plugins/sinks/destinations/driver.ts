@@ -11,7 +11,7 @@ export type Told = readonly [key: string, message?: Partial<Message>, reopens?: 
 
 export const FIRING = { status: "firing" } as const
 export const RESOLVED = { status: "resolved", text: "Resolved after 42 min" } as const
-export const RETRACTED = { retracted: true, text: "Removed by a reorganisation: 250,000 USDC" } as const
+export const RETRACTED = { retracted: true, text: "Removed by a reorg: 250,000 USDC" } as const
 
 const saidOf = ([key, over, reopens]: Told): Said => ({
   key,

@@ -61,7 +61,7 @@ describe("the email sink", () => {
       assert.match(reopened!.headers["subject"]!, /^🟠 Large outflow: Firing again/)
       assert.include(resolved?.html, RESOLVED.text)
       assert.include(reopened?.text, "Firing again")
-      assert.include(lost?.headers["subject"], "Removed by a reorganisation")
+      assert.include(lost?.headers["subject"], "Removed by a reorg")
     }),
   )
 
@@ -74,7 +74,7 @@ describe("the email sink", () => {
       yield* deliverAll(told.map(([key, message]) => [key, { ...message, ...RETRACTED }]))
       assert.lengthOf(mails, 2)
       assert.include(mails[0]?.headers["subject"], "🔴 1,000 matches: Owner changed: 1 match")
-      assert.include(mails[1]?.text, "1,000 matches removed by a reorganisation")
+      assert.include(mails[1]?.text, "1,000 matches removed by a reorg")
       assert.strictEqual(mails[1]?.headers["in-reply-to"], mails[0]?.headers["message-id"])
     }),
   )

@@ -99,7 +99,7 @@ const unhurried = (plugin: SinkPlugin): SinkPlugin => ({
   }),
 })
 
-/** For each gate, [messages, open incidents] after the silent block, after the last hit, and after the reorganisation. */
+/** For each gate, [messages, open incidents] after the silent block, after the last hit, and after the reorg. */
 // oxfmt-ignore
 const COUNTS = {
   plain:     [[2, 2], [3, 3], [6, 0]],
@@ -288,8 +288,7 @@ it.live(
       for (let block = 1; block <= 5; block++) yield* mine(at(300 + block), [])
       const retracted = { ...countsAfter(2), "Aggregated!": [3, 0], "Hostile!": [2, 0] } as const
       for (const { id, about, keepsIncidents } of yield* shows(retracted)) {
-        for (const { title } of keepsIncidents ? [] : monitors)
-          assert.match(about(title).at(-1)!, /a reorganisation/, id)
+        for (const { title } of keepsIncidents ? [] : monitors) assert.match(about(title).at(-1)!, /a reorg/, id)
       }
 
       yield* Effect.promise(async () => {

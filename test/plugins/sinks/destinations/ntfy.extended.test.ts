@@ -43,7 +43,7 @@ describe("the ntfy sink", () => {
       const published = yield* service.published
       assert.deepStrictEqual(
         published.map(({ title }) => title),
-        ["🔴 1,000 matches", "↩️ 1,000 matches removed by a reorganisation"],
+        ["🔴 1,000 matches", "↩️ 1,000 matches removed by a reorg"],
       )
       assert.match(published[0]!.message, /^Owner changed: 1 match/)
     }),

@@ -144,7 +144,7 @@ describe("through the runtime,", () => {
       }),
   )
 
-  it.effect("a reorganisation edits the original message", () =>
+  it.effect("a reorg edits the original message", () =>
     Effect.gen(function* () {
       const { time, chats, feeds } = yield* start(CHATS)
       feeds[0].append([], [transfer(4711)])
@@ -152,7 +152,7 @@ describe("through the runtime,", () => {
       feeds[0].fork(1, "b", [], [])
       yield* time.until("the retraction", () => chats.every(({ messages }) => messages.length === 2))
       for (const { service, messages } of chats) {
-        assert.match(messages[1]!.text, /removed by a reorganisation/i)
+        assert.match(messages[1]!.text, /removed by a reorg/i)
         assert.strictEqual(messages[0]!.struck !== "", service.edits)
         assert.match(messages[0]!.text, /4,?711/)
       }

@@ -231,7 +231,7 @@ describe("slack", () => {
       const said = { key: "m", message: aMessage({ text: "Deposit on Vault: _amount 5" }) }
       yield* send(said)
       yield* send(retractionOf(said))
-      assert.include(chat.messages[0]!.text, "Removed by a reorganisation:\nDeposit on Vault: _amount 5")
+      assert.include(chat.messages[0]!.text, "Removed by a reorg:\nDeposit on Vault: _amount 5")
     }).pipe(services),
   )
 

@@ -292,7 +292,7 @@ it.live("imported monitors alert on the transactions that the documentation says
   }),
 )
 
-it.live("messages keep their words, and a reorganisation retracts an alert without losing the next", () =>
+it.live("messages keep their words, and a reorg retracts an alert without losing the next", () =>
   Effect.gen(function* () {
     const body = '"${events.0.args.amount}"\\ {{ 7 * 7 }} {% x %} {# {${transaction.from}}\n${functions.0.args.amount}.'
     const message = {
@@ -331,7 +331,7 @@ it.live("messages keep their words, and a reorganisation retracts an alert witho
     })
     yield* receiver.waitUntil(() => bodies("/hook").length === 3)
     const [, retraction, again] = bodies("/hook")
-    assert.include(retraction.body, "Removed by a reorganisation")
+    assert.include(retraction.body, "Removed by a reorg")
     assert.deepStrictEqual(again, alert)
   }),
 )

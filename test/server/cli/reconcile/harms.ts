@@ -57,7 +57,7 @@ export const testHarms = (payments: boolean): void => {
     }),
   )
 
-  it.live("finds an orphan after a reorganisation beyond the journal", () =>
+  it.live("finds an orphan after a reorg beyond the journal", () =>
     Effect.gen(function* () {
       const { deploy, chain, pay } = yield* makeEvmService
       pay([20]).mine(200)

@@ -2,7 +2,7 @@ import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { makeEvmService, monitorsOf } from "./service.ts"
 
-it.live("reconcile waits for a network that needs some seconds to notice a reorganisation", () =>
+it.live("reconcile waits for a network that needs some seconds to notice a reorg", () =>
   Effect.gen(function* () {
     const { deploy, chain } = yield* makeEvmService
     chain.mine(3)

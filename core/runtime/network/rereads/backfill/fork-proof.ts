@@ -26,7 +26,7 @@ const requireUnchanged = Effect.fnUntraced(function* (anchors: ReadonlyArray<Anc
 
 /**
  * Ties what a backfill reads within the journal to the network's fork. The hashes become anchors of the network, which
- * then finds a reorganisation of these blocks like any other, even if they are before its start.
+ * then finds a reorg of these blocks like any other, even if they are before its start.
  */
 export class ForkProof {
   /** The source to scan with. */

@@ -221,7 +221,7 @@ const readWith = Effect.fnUntraced(function* (running: RunningSource, progress: 
 
 /**
  * Reads the rest of a recheck's range. When a run of the source ends, it continues with the next, so that a
- * reorganisation does not end a long recheck.
+ * reorg does not end a long recheck.
  */
 const readAll = Effect.fnUntraced(function* (progress: RecheckProgress) {
   while (progress.next <= progress.to) {

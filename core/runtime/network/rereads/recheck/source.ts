@@ -9,7 +9,7 @@ export interface Observed {
   readonly source: () => RunningSource | null
 }
 
-/** How long to wait for a source that is starting, for example after a reorganisation. */
+/** How long to wait for a source that is starting, for example after a reorg. */
 const SOURCE_WAIT = "10 seconds"
 
 export const lastRead = ({ pipeline }: RunningSource): number => nextOf(pipeline.committed()!) - 1

@@ -86,7 +86,7 @@ export const findTransaction: (chain: Chain, hash: string) => Reading<Mined | Ab
   if (absence !== null) return absence
   if (failures.length === chain.nodes.list.length) return yield* failures[0]!
   const asked = failures.length === 0 ? "No node of the network" : "No node that answered"
-  const reason = `${asked} knows this transaction. It may be of another chain, dropped, orphaned by a reorganisation, or older than the nodes' index of transactions; then ask about its block.`
+  const reason = `${asked} knows this transaction. It may be of another chain, dropped, orphaned by a reorg, or older than the nodes' index of transactions; then ask about its block.`
   return { status: "UNKNOWN", reason, transactions: [] } satisfies Absence
 })
 

@@ -97,7 +97,7 @@ const verifiedHeaders = Effect.fnUntraced(function* (
   const hashes = new Map([...headers, ...later].map(({ number, hash }) => [number, hash]))
   const other = anchors.find(({ primary, hash }) => (hashes.get(primary) ?? hash) !== hash)
   if (other === undefined) return headers
-  const reason = `block ${other.primary} is not the one that the network read; run the recheck again after the reorganisation`
+  const reason = `block ${other.primary} is not the one that the network read; run the recheck again after the reorg`
   return yield* new RpcFailure({ kind: "missing", reason })
 })
 

@@ -166,7 +166,7 @@ interface Extent {
   readonly start: number
   /** The last block. */
   readonly end: number
-  /** The last block that no reorganisation is expected to reach. */
+  /** The last block that no reorg is expected to reach. */
   readonly deepEnd: number
   /** The most blocks per piece. */
   readonly blocks: number
@@ -176,7 +176,7 @@ interface Extent {
 
 /**
  * Reads the next piece of the past of factories whose scans are equally far, and adds the children that it finds. Returns
- * the hashes of the blocks that a reorganisation may reach. Children found before a failure are kept.
+ * the hashes of the blocks that a reorg may reach. Children found before a failure are kept.
  */
 const readPast = Effect.fnUntraced(function* (
   chain: Chain,
@@ -233,7 +233,7 @@ const readPast = Effect.fnUntraced(function* (
   return []
 }, Effect.scoped)
 
-/** Reads blocks that a reorganisation may reach, and checks them against the known hashes. */
+/** Reads blocks that a reorg may reach, and checks them against the known hashes. */
 const readNear = Effect.fnUntraced(function* (
   chain: Chain,
   routing: Routing,

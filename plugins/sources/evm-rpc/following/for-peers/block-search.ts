@@ -30,7 +30,7 @@ const interpolate = (a: Point, b: Point, time: number): number =>
 
 /**
  * Finds the last block at or before a time. Earlier searches only guide the guesses: the result always rests on two linked
- * headers from one answer, so a reorganisation cannot mislead it.
+ * headers from one answer, so a reorg cannot mislead it.
  */
 export class BlockSearch {
   /** Timestamps by block number, the most recently seen last. */

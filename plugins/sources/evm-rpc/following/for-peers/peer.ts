@@ -90,7 +90,7 @@ export class ChainPeer implements Peer {
       yield* readState(nodes, block, requests.filter(isDirect)),
       yield* readAtDistances(nodes, block, requests.filter(isComputed), (at, some) => functions.run(at, some)),
     ])
-    // An outage or a reorganisation must not use up the attempts of a read.
+    // An outage or a reorg must not use up the attempts of a read.
     if (state.unread.size > 0) yield* Effect.tapError(servedHeader(nodes, block), () => this.#forget)
     return state
   })

@@ -15,7 +15,7 @@ const SURVEY = { ms: 5000, polls: 50 } as const
 /** The wait before a disputed vote is repeated, as a fraction of the survey interval. It doubles, up to two intervals. */
 const FIRST_REPEAT = 0.04
 
-/** Nodes see a reorganisation at different times, so a dispute is reported only after this fraction of the interval. */
+/** Nodes see a reorg at different times, so a dispute is reported only after this fraction of the interval. */
 const REPORTED_AFTER = 0.5
 
 /** The result of a vote. */

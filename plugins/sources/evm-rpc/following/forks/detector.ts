@@ -39,7 +39,7 @@ const compareOn = Effect.fnUntraced(function* (
 })
 
 /**
- * The outcome of a run that has found a reorganisation. It invalidates from the lowest height that a comparison found,
+ * The outcome of a run that has found a reorg. It invalidates from the lowest height that a comparison found,
  * so that nothing of the orphaned fork stays.
  */
 const invalidation = (found: ReadonlyArray<Divergence>, known: HashWindow): Invalidated => {
@@ -54,7 +54,7 @@ const invalidation = (found: ReadonlyArray<Divergence>, known: HashWindow): Inva
 }
 
 /**
- * A check for a reorganisation. It gives null if the emitted blocks are canonical, or no reorganisation is confirmed
+ * A check for a reorg. It gives null if the emitted blocks are canonical, or no reorg is confirmed
  * yet.
  */
 type Check = Effect.Effect<Invalidated | null, RpcFailure | SourceRefused>
@@ -65,23 +65,23 @@ interface ForkDetectorParts {
   /** The anchors in the database, which can be more than `known`. */
   readonly stored: Effect.Effect<ReadonlyArray<Anchor>>
   readonly agreement: Agreement
-  /** The wait before a node is asked to confirm a reorganisation that no other node has seen. */
+  /** The wait before a node is asked to confirm a reorg that no other node has seen. */
   readonly pause: Effect.Effect<void>
-  /** Where the run began: after the last reorganisation, if there was one. */
+  /** Where the run began: after the last reorg, if there was one. */
   readonly begin: Cursor
 }
 
 /**
- * Detects reorganisations of emitted blocks. Only another hash at an emitted height counts, and only when it was read
+ * Detects reorgs of emitted blocks. Only another hash at an emitted height counts, and only when it was read
  * twice: from two nodes, or from one before and after a pause. The node must then still serve the network's chain.
  *
- * A shorter chain or a missing block is no reorganisation. If the first node stays on an orphaned fork while the chain
+ * A shorter chain or a missing block is no reorg. If the first node stays on an orphaned fork while the chain
  * reorganises again, only the blocks that another node's chain lacks are rolled back.
  */
 export class ForkDetector {
   readonly #parts: ForkDetectorParts
   #hasAskedAnother = false
-  /** The node that last reported a reorganisation without confirming it, and the newest emitted block at that time. */
+  /** The node that last reported a reorg without confirming it, and the newest emitted block at that time. */
   #unconfirmed: { readonly by: RpcNode; readonly at: number | undefined } | undefined = undefined
 
   constructor(parts: ForkDetectorParts) {
@@ -128,7 +128,7 @@ export class ForkDetector {
     return null
   })
 
-  /** The check after a node's blocks did not link to the emitted ones. Without a reorganisation, another node takes over. */
+  /** The check after a node's blocks did not link to the emitted ones. Without a reorg, another node takes over. */
   checkUnlinked(by: RpcNode, what: string): Check {
     return Effect.tap(this.check, (found) =>
       found === null && isUsable(by) ? this.#preferAnother(by, what) : Effect.void,
@@ -154,7 +154,7 @@ export class ForkDetector {
     // This would invalidate the whole run. The node may alternate between two forks, and may have ended the last run
     // too.
     if (reporters.length === 1 && !this.#hasAskedAnother && compareCursors(outcome.from, begin) === 0) {
-      this.#hasAskedAnother = yield* this.#preferAnother(by, "every block since the last reorganisation is gone again")
+      this.#hasAskedAnother = yield* this.#preferAnother(by, "every block since the last reorg is gone again")
       if (this.#hasAskedAnother) return null
     }
     const orphaned = Math.min(...[found, ...earlier].map(({ lowestOther }) => lowestOther!.primary))
@@ -181,7 +181,7 @@ export class ForkDetector {
     const at = this.#parts.known.newest?.primary
     const isRepeated = this.#unconfirmed?.by === by && this.#unconfirmed.at === at
     this.#unconfirmed = { by, at }
-    if (isRepeated) yield* this.#preferAnother(by, "it twice reported a reorganisation that it did not confirm")
+    if (isRepeated) yield* this.#preferAnother(by, "it twice reported a reorg that it did not confirm")
     return null
   })
 

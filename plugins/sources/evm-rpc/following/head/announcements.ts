@@ -150,7 +150,7 @@ export class HeadAnnouncements {
   /**
    * Waits `ms`, or until a block is announced or the connection is lost; less if an announced block was not found yet.
    *
-   * @param holdMs an announcement ends the wait no sooner than this, unless it shows a reorganisation
+   * @param holdMs an announcement ends the wait no sooner than this, unless it shows a reorg
    */
   wait(ms: number, holdMs: number): Effect.Effect<void> {
     return Effect.suspend(() => {

@@ -6,7 +6,7 @@ import type { Header } from "../../wire/header.ts"
 
 /**
  * Checks that a node serves the head that it claims, and deprioritises it if not. A false head would make recent blocks look
- * safe from reorganisations, and would keep the run waiting for blocks that do not exist.
+ * safe from reorgs, and would keep the run waiting for blocks that do not exist.
  *
  * @param below earlier blocks that could not be read. If there is another node, this one must serve them too.
  */

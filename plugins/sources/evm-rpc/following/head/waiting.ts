@@ -96,7 +96,7 @@ export class Waiting {
 }
 
 /**
- * Logs a warning if a reorganisation has replaced every block since the network's start. A node that was restarted with
+ * Logs a warning if a reorg has replaced every block since the network's start. A node that was restarted with
  * a new chain looks like that, and the blocks before the start would not be read.
  */
 export const warnOfReplacedChain = Effect.fnUntraced(function* ({ resume }: Run, outcome: SourceOutcome) {

@@ -368,7 +368,7 @@ export class Deferrals {
         continue
       }
       const complete = yield* untilRead(this.#peerWaits.until(interest, this.#read(entry))).pipe(
-        // The follower may not have seen a reorganisation yet.
+        // The follower may not have seen a reorg yet.
         Effect.tap(({ isServed }) =>
           isServed ? Effect.void : untilRead(servedHeader(this.#chain.nodes, blockOf(entry))),
         ),

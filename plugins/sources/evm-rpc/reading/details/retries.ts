@@ -63,7 +63,7 @@ export const makeRetrying = (nodes: Nodes): Retrying => {
     const failing = failingSince[field]
     let unread = yield* attempt(drafts)
     for (let attempts = 1; unread.values().some(({ isGone }) => !isGone); attempts++) {
-      // An outage or a reorganisation must not cause a dead letter: the caller reads the block again.
+      // An outage or a reorg must not cause a dead letter: the caller reads the block again.
       yield* servedHeader(nodes, drafts.at(-1)!.block)
       const open = [...unread].filter(([{ interest }]) => !failing.has(interest.id))
       const isTemporary = open.some(([, why]) => why.isTemporary)

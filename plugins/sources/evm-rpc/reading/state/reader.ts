@@ -121,7 +121,7 @@ const readAfter = Effect.fnUntraced(function* (
   return { answers, unread }
 })
 
-/** Returns a node's head if a reorganisation has removed a block, and otherwise null. A node that is far behind has not. */
+/** Returns a node's head if a reorg has removed a block, and otherwise null. A node that is far behind has not. */
 const headInPlaceOf = Effect.fnUntraced(function* (node: RpcNode, { number, hash }: BlockId) {
   const head = yield* fetchLatestHeader(node)
   const present = head.number <= number ? head : yield* headerOrNull(node, blockByNumber(number), lacksState)

@@ -1,6 +1,6 @@
 /*
  * What has been learned about the traces of a node. It is kept in memory for as long as the source is, also across
- * reorganisations. Times are in ms since 1970.
+ * reorgs. Times are in ms since 1970.
  */
 import { BoundedMap } from "../../../../../core/base/bounded-map.ts"
 import { TRACE_METHODS, type TraceMethod } from "./parsing/methods.ts"

@@ -52,7 +52,7 @@ const trustedPartOf = ({ fall, trusted }: Step, outflows: ReadonlyArray<Outflow>
 
 /**
  * Notes and stores how much of each fall went to trusted receivers. A fall whose transfers cannot be read counts in full.
- * Fails in an outage or after a reorganisation, so that those cause no false alarm.
+ * Fails in an outage or after a reorg, so that those cause no false alarm.
  */
 export const findTrusted = (chain: Chain, fork: Fork, all: ReadonlyArray<Series>): Reading<void> => {
   const searches = all.flatMap(uncheckedFalls).map(({ sample, step }) => {

@@ -153,7 +153,7 @@ export const walletStepsOf = ({ history, due }: Series): ReadonlyArray<WalletSte
 
 /**
  * Follows the internal transfers of each monitor that belongs to a watch, carries its losses along, and stores both
- * with its new samples. It fails in an outage or after a reorganisation, so that those cause no false alarm.
+ * with its new samples. It fails in an outage or after a reorg, so that those cause no false alarm.
  */
 export const followInternalTransfers = (
   chain: Chain,

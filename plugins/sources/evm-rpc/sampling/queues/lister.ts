@@ -132,7 +132,7 @@ export class QueueLister {
           } else {
             const { failure } = result
             if (failure._tag !== "RpcFailure") return yield* failure
-            // The blocks are read again after an outage or a reorganisation.
+            // The blocks are read again after an outage or a reorg.
             yield* fork.verify
             const problem = `the calls that wait could not be listed (${failure.reason})`
             if (this.#report === undefined && i === due.length - 1) one.problem = problem

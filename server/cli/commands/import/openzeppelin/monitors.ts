@@ -39,7 +39,7 @@ export interface References {
 
 /**
  * The gate that lets one match through for each transaction. Its logs share their time, so any window will do, and a
- * reorganisation removes the window with its match.
+ * reorg removes the window with its match.
  */
 const ONCE_PER_TRANSACTION = { type: "max_once", window_ms: 1000, by: "transaction.hash" }
 

@@ -74,7 +74,7 @@ const configOf = (trigger: Trigger, id: string, source: Source, variables: Varia
       const headers = Object.entries(trigger.config.headers ?? {})
         .filter(([name, value]) => `${name}:${value}`.toLowerCase() !== "content-type:application/json")
         .map(([name, value]) => [name, value.trim() === "" ? "" : reference(value, name)])
-      source.notes.add("The receiver also gets a title and body when a reorganisation removes a match.")
+      source.notes.add("The receiver also gets a title and body when a reorg removes a match.")
       return {
         url_secret: reference(trigger.config.url, "url"),
         headers: headers.length === 0 ? undefined : Object.fromEntries(headers),

@@ -71,7 +71,7 @@ export const Retracted = ({ match }: { readonly match: StoryMatch }) => {
   return (
     <>
       <Notice tone="warning" title="This match is retracted">
-        It no longer holds, after a reorganisation, a correction by its source, or a rewind.
+        It no longer holds, after a reorg, a correction by its source, or a rewind.
       </Notice>
       {query.isError && <Loaded query={query}>{() => null}</Loaded>}
     </>

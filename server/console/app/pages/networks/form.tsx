@@ -39,7 +39,7 @@ const GENERAL = {
     journalDepth: {
       type: "integer",
       maximum: 2 ** 31 - 1,
-      description: "For how many blocks a reorganisation is followed. By default, the server's setting.",
+      description: "For how many blocks a reorg is followed. By default, the server's setting.",
     },
   },
 }

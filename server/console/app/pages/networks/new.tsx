@@ -36,7 +36,7 @@ const BUILT_IN = new Map([
 ])
 
 const PURPOSES = [
-  { value: "ALERTS", label: "Alerts: at once, and retracted after a reorganisation" },
+  { value: "ALERTS", label: "Alerts: at once, and retracted after a reorg" },
   { value: "DEPOSITS", label: "Deposits: when their block is final" },
 ] as const
 

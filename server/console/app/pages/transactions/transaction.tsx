@@ -60,7 +60,7 @@ const STATUSES = {
   SUCCEEDED: { tone: "neutral", title: null },
   REVERTED: { tone: "bad", title: "It reverted, so nothing moved but its fee" },
   PENDING: { tone: "warning", title: "It has not taken effect yet" },
-  ORPHANED: { tone: "warning", title: "A reorganisation has undone it" },
+  ORPHANED: { tone: "warning", title: "A reorg has undone it" },
   UNKNOWN: { tone: "warning", title: "The nodes cannot say what it did" },
 } as const
 
@@ -76,7 +76,7 @@ const UNDONE =
   "It was in a block while this page was open, and the nodes no longer have it in one. It may be mined again."
 
 /**
- * Reads a transaction, and keeps reading it while a reorganisation can undo it. Nodes forget a dropped transaction, or
+ * Reads a transaction, and keeps reading it while a reorg can undo it. Nodes forget a dropped transaction, or
  * call it pending, so only a page that has seen it mined knows that it was undone.
  */
 const useTransaction = (network: string, hash: string, enabled: boolean) => {

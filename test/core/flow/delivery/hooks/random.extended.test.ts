@@ -31,7 +31,7 @@ for (const [name, newDatabase] of Object.entries(DATABASES)) {
   describe(`on ${name}`, { tags: [name] }, () => {
     for (const stream of casesOf(name === "SQLite" ? [0, 3, 5] : [7], range(8, 15))) {
       const [areAlerts, hasRate, isDurable] = [1, 2, 4].map((bit) => (stream & bit) !== 0)
-      it.live(`partial successes, kills and reorganisations lose no delivery and no receipt (${stream})`, () =>
+      it.live(`partial successes, kills and reorgs lose no delivery and no receipt (${stream})`, () =>
         Effect.gen(function* () {
           const random = choices(stream)
           const answers = choices(stream + 1_000)

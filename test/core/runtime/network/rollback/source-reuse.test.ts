@@ -39,7 +39,7 @@ const inRollback = Effect.fnUntraced(function* (traits: { readonly reusable?: bo
   return { feed, runtime, resources: resourcesOf(runtime), sources, retractions, finish }
 })
 
-describe("after a reorganisation", () => {
+describe("after a reorg", () => {
   it.live("a source that is not marked reusable is closed and rebuilt", () =>
     Effect.gen(function* () {
       const { sources, finish } = yield* inRollback({})

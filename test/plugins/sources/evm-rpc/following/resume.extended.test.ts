@@ -63,7 +63,7 @@ describe("a run that resumes inside block 10, far from the head,", () => {
 })
 
 describe("a range that is only partly stored when its source stops", () => {
-  /** The absence is due in block 26. Its lookup fails after a reorganisation, which ends the batch and the source. */
+  /** The absence is due in block 26. Its lookup fails after a reorg, which ends the batch and the source. */
   const silent = {
     ...monitor("silent", { ...LOGS, address: addressOf(9) }),
     gate: { type: "absence", window: "5m" },

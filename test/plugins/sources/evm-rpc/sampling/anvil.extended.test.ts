@@ -55,7 +55,7 @@ describe("state monitors on a real node", { concurrent: false }, () => {
   })
   afterAll(() => node.stop())
 
-  it.live("read every kind of value, and a reorganisation retracts exactly what a changed value caused", () =>
+  it.live("read every kind of value, and a reorg retracts exactly what a changed value caused", () =>
     Effect.gen(function* () {
       const order = "(address owner, int16[] amounts, string note)"
       const reads = {

@@ -19,7 +19,7 @@ const REGISTRY = addressOf(0x5afe)
 const ACCOUNTS = [0xaa, 0xbb, 0xcc].map((n) => getAddress(addressOf(n)))
 const AGO = 150
 
-/** The deepest reorganisation. */
+/** The deepest reorg. */
 const JOURNAL = 4
 
 type Block = Pick<SimulatedBlock, "hash">

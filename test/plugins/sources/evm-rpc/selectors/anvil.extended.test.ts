@@ -158,7 +158,7 @@ describe("a real node", () => {
   )
 
   inRealTime(
-    "yields blocks as it tells them, live and across a reorganisation",
+    "yields blocks as it tells them, live and across a reorg",
     Effect.gen(function* () {
       const node = yield* anvil()
       const selector: Selector = { kind: "block" }

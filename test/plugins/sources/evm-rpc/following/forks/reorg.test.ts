@@ -125,7 +125,7 @@ describe("another chain in place of all that was handed over", () => {
 
 describe("what is no fork of what was handed over", () => {
   live(
-    "a reorganisation above the confirmations stays inside",
+    "a reorg above the confirmations stays inside",
     Effect.gen(function* () {
       const chain = new SimulatedChain().mine(30, valued)
       const node = yield* simulatedNode(chain)

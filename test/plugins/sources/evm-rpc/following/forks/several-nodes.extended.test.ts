@@ -104,7 +104,7 @@ describe("what looks like a fork", () => {
   )
 
   live(
-    "a provider on a fork of its own, deeper than a reorganisation is expected to reach: no range of it goes on from another's",
+    "a provider on a fork of its own, deeper than a reorg is expected to reach: no range of it goes on from another's",
     Effect.gen(function* () {
       for (const isFirst of [true, false]) {
         const chain = new SimulatedChain().mine(150, valued)

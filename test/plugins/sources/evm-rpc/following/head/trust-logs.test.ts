@@ -52,7 +52,7 @@ describe("trust_logs", () => {
 
   for (const confirmations of [0, 3])
     live(
-      `notices a reorganisation inside a range, with ${confirmations} confirmations`,
+      `notices a reorg inside a range, with ${confirmations} confirmations`,
       Effect.gen(function* () {
         const { chain, pass, driven } = yield* fastChain(true, { config: { confirmations } })
         yield* pass(35_000)

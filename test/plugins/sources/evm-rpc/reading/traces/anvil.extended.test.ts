@@ -250,7 +250,7 @@ describe("on anvil, with callTracer and with trace_block", () => {
     )
 
   inRealTime(
-    "a reorganisation invalidates the block of an inner transfer",
+    "a reorg invalidates the block of an inner transfer",
     Effect.gen(function* () {
       const head = Number(yield* Effect.promise(() => node.client.getBlockNumber()))
       const source = yield* makeSource({ ...quick, chain_id: 31_337, url: node.url })
