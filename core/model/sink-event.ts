@@ -57,7 +57,13 @@ export type SinkEvent<Event = JsonObject> =
   | { readonly type: "retracted"; readonly match_id: string }
   | { readonly type: "digest"; readonly matches: ReadonlyArray<Match<Event>> }
 
-/** Sent after a restore to sinks with `resets`: forget the network's matches after the cursor; those that still hold follow. */
+/**
+ * Sent after a restore to sinks with `resets`. It tells the receiver to undo the network's matches after the cursor. Those
+ * that still hold are then sent again. Another reset follows if a reorg or rewind later goes back before that cursor.
+ *
+ * The matches in the digest of a `threshold` gate must be undone together, so give each the cursor of the last one, as the
+ * webhook's context header does. A webhook's `body_template` renders resets too.
+ */
 export interface ResetEvent {
   readonly type: "reset"
   readonly network: string

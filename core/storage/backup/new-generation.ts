@@ -1,6 +1,8 @@
 /*
  * The queries that start a new generation, so that no id or position of a lost database is used again. A restore runs
  * them on its copy of the backup, and a server on a PostgreSQL database that has lost commits.
+ *
+ * Deliveries that were waiting keep their ids. Matches that were waiting for a digest are then sent one by one.
  */
 import { type Cursor, minCursor, startOf } from "../../model/cursor.ts"
 import { columnsOf, cursorIn, rowOf } from "../columns.ts"
