@@ -5,13 +5,17 @@ import { column } from "./sqlite-file.ts"
 export interface UsedFeatures {
   readonly actions: boolean
   readonly lists: boolean
-  /** Whether a monitor has a gate whose alerts stay open at a receiver until they are resolved. */
+  /** Whether a gate or a fault can have alerts, which stay open at a receiver until they are resolved. */
   readonly alerts: boolean
 }
 
-/** Reads the backup, which is `main`, and the replaced database, which shows what has come into use since. */
-export const readUsedFeatures = (native: Native, hasReplaced: boolean): UsedFeatures => {
-  const databases = hasReplaced ? ["main", "replaced"] : ["main"]
+/**
+ * Reads the backup, which is `main`, and the replaced database, which shows what has come into use since.
+ * @param isContinued whether the replaced database continues the backup. If not, any feature may have come into use.
+ */
+export const readUsedFeatures = (native: Native, isContinued: boolean): UsedFeatures => {
+  if (!isContinued) return { actions: true, lists: true, alerts: true }
+  const databases = ["main", "replaced"]
   const hasRow = (table: string, condition = "true") =>
     databases.some((name) => column(native, `SELECT 1 FROM ${name}.${table} WHERE ${condition} LIMIT 1`).length > 0)
   return {
@@ -20,6 +24,7 @@ export const readUsedFeatures = (native: Native, hasReplaced: boolean): UsedFeat
     lists: hasRow("list_entries"),
     alerts:
       hasRow("alert_series") ||
+      hasRow("blockwatcher_fault_alerts") ||
       hasRow("monitors", "json_valid(definition) AND definition ->> '$.gate.type' IN ('edge', 'absence')"),
   }
 }

@@ -148,7 +148,7 @@ const prepare = (native: Native, replaced: string | null, { file, mode, fixed, n
   const cancelledReplays = broughtBack.reduce((sum, { id }) => sum + runQueries(cancelAutoReplays(id)), 0)
   const hasOwners = column(native, "SELECT network FROM pipelines WHERE lease_owner IS NOT NULL").length > 0
   const consequences = readConsequences(native, replaced !== null, rereading, now)
-  const uses = readUsedFeatures(native, replaced !== null)
+  const uses = readUsedFeatures(native, isContinued)
   auditRestore(native, { time: now, file: basename(file), mode, isNewGeneration }, consequences)
   // The owners in the backup are gone, and the next server need not wait for their leases.
   native.exec(`UPDATE pipelines SET epoch = epoch + 1, lease_owner = NULL, lease_until = 0;
@@ -162,7 +162,7 @@ const prepare = (native: Native, replaced: string | null, { file, mode, fixed, n
     ...consequences,
     webhooksWithoutResets: readWebhooksWithoutResets(native),
     cancelledReplays,
-    losesRecords: losesRecords && uses.actions,
+    losesRecords: losesRecords && column(native, "SELECT 1 FROM blockwatcher_known_actions LIMIT 1").length > 0,
     uses,
     isUnsafeMove: hasOwners && takenOver === null && !isAllLost,
   }

@@ -166,10 +166,9 @@ it.live.each(PROGRAMS)("a new generation gives only the advice for a program wit
     yield* runProgram(database, PLAIN)
     const before = yield* backUp(database)
     yield* runProgram(database, program)
-    const expected = program.advice
 
-    assert.deepStrictEqual(yield* adviceOfRestore(onSqlite(yield* newPath), yield* backUp(database)), expected)
-    // Only the replaced database shows what the program has begun to use since this backup.
-    assert.deepStrictEqual(yield* adviceOfRestore(database, before), expected)
+    // If the database is lost, nothing shows what the program has begun to use since the backup.
+    assert.deepStrictEqual(yield* adviceOfRestore(onSqlite(yield* newPath), before), Object.keys(ADVICE))
+    assert.deepStrictEqual(yield* adviceOfRestore(database, before), program.advice)
   }),
 )
