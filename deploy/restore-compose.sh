@@ -7,12 +7,20 @@
 # The container's /tmp needs room for four copies of the database. In compose.yaml it is in memory, so for a large
 # database, add `-e TMPDIR=/data` after each `-T`.
 set -e
-set -C    # Never overwrite an earlier replaced.backup.
 umask 077 # A backup can contain secrets.
+
+refuse() {
+  echo "$1 Nothing was stopped." >&2
+  exit 1
+}
+[ -s blockwatcher.backup ] || refuse "This folder has no blockwatcher.backup."
+[ -n "$SKIP_COPY" ] || [ ! -e replaced.backup ] || refuse "Move replaced.backup away first, so that it is not overwritten."
+trap '[ $? = 0 ] || echo "The restore has failed, and the server may be stopped. Run this script again, or start the server." >&2' EXIT
 
 docker compose stop blockwatcher
 if [ -z "$SKIP_COPY" ]; then
-  docker compose run --rm -T blockwatcher backup - > replaced.backup
+  docker compose run --rm -T blockwatcher backup - > replaced.partial
+  mv replaced.partial replaced.backup
 fi
 docker compose run --rm -T blockwatcher restore - < blockwatcher.backup
 

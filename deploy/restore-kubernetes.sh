@@ -7,8 +7,15 @@
 #
 # The pod's /tmp needs room for four copies of the database.
 set -e
-set -C    # Never overwrite an earlier replaced.backup.
 umask 077 # A backup can contain secrets.
+
+refuse() {
+  echo "$1 Nothing was stopped." >&2
+  exit 1
+}
+[ -s blockwatcher.backup ] || refuse "This folder has no blockwatcher.backup."
+[ -n "$SKIP_COPY" ] || [ ! -e replaced.backup ] || refuse "Move replaced.backup away first, so that it is not overwritten."
+trap '[ $? = 0 ] || echo "The restore has failed, and the servers may be stopped. Run this script again, or delete the pod blockwatcher-maintenance and start them." >&2' EXIT
 
 kubectl scale deployment/blockwatcher --replicas=0
 # Some versions of kubectl fail here if the pods are gone already. `restore` refuses to run beside a server.
@@ -16,7 +23,8 @@ kubectl wait --for=delete pod --selector=app.kubernetes.io/name=blockwatcher --t
 kubectl apply -f "$(dirname "$0")/kubernetes-maintenance.yaml"
 kubectl wait --for=condition=Ready pod/blockwatcher-maintenance --timeout=5m
 if [ -z "$SKIP_COPY" ]; then
-  kubectl exec blockwatcher-maintenance -- blockwatcher backup - > replaced.backup
+  kubectl exec blockwatcher-maintenance -- blockwatcher backup - > replaced.partial
+  mv replaced.partial replaced.backup
 fi
 kubectl exec -i blockwatcher-maintenance -- blockwatcher restore - < blockwatcher.backup
 kubectl delete pod blockwatcher-maintenance

@@ -69,7 +69,9 @@ it.live.each([
 
     // Repeating the steps must not overwrite the only copy of what the first restore replaced.
     const replaced = readFileSync(join(host, "replaced.backup"))
-    assert.notInclude((yield* run(host, url, script.join("\n"), writable)).stdout, "Restored")
+    const repeated = yield* run(host, url, script.join("\n"), writable)
+    assert.notInclude(repeated.stdout, "Restored")
+    assert.include(repeated.stderr, "Nothing was stopped")
     assert.isTrue(replaced.equals(readFileSync(join(host, "replaced.backup"))))
 
     const intoEmpty = `SKIP_COPY=1\n${script.slice(script.lastIndexOf("#!/bin/sh")).join("\n")}`
