@@ -2,10 +2,10 @@ import { readFileSync } from "node:fs"
 import { join } from "node:path"
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
-import { Pool } from "pg"
 import { SimulatedChain } from "../../server/devnet/simulated/chain.ts"
 import { simulatedNode } from "../../server/devnet/simulated/node.ts"
 import { addressOf, transfer } from "../../server/devnet/simulated/transfer.ts"
+import { newPool } from "../support/pool.ts"
 import { launchNode, temporaryFolder, writeFiles } from "../support/process.ts"
 import { newDatabase } from "../support/shared-postgres.ts"
 import { waitFor } from "../support/wait.ts"
@@ -45,7 +45,7 @@ it.live("the example's action for pg holds each payment once through a kill, a f
     const recipe = example.replace('"blockwatcher"', `"${ROOT}/core/index.ts"`)
     yield* writeFiles(cwd, { "pg-deposits.mjs": recipe, "main.mjs": MAIN })
     // Dropping the database may end a connection that is still closing.
-    const pool = new Pool({ connectionString: env.DATABASE_URL }).on("error", () => {})
+    const pool = newPool(env.DATABASE_URL)
     yield* Effect.addFinalizer(() => Effect.promise(() => pool.end()))
     const credited = Effect.promise(() => pool.query("select amount from deposits where canonical order by amount"))
     const equalsChain = Effect.suspend(() => {
