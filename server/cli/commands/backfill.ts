@@ -134,7 +134,7 @@ export const backfill = Command.make(
     ),
     sendMatches: Flag.String("send-match").pipe(
       Flag.withDescription(
-        "Sends this match, which a backfill listed as unknown. First check that the receiver does not have it. Repeat it for more.",
+        "Sends this match, which an earlier backfill held back as possibly delivered. First check that the receiver does not have it. Repeat it for more.",
       ),
       Flag.atLeast(0),
     ),

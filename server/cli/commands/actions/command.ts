@@ -139,7 +139,7 @@ const list = Command.make(
 
 const ids = (without: string) =>
   Argument.String("ID").pipe(
-    Argument.withDescription(`Delivery ids, as shown by list; ${without}`),
+    Argument.withDescription(`Delivery ids, as shown by actions list; ${without}`),
     Argument.variadic(),
   )
 
@@ -176,7 +176,7 @@ const printMany = (
 }
 
 const onlyCode = Flag.String("code").pipe(
-  Flag.withDescription("Only deliveries with this code, as shown by list."),
+  Flag.withDescription("Only deliveries with this code, as shown by actions list."),
   Flag.optional,
 )
 
@@ -187,7 +187,7 @@ const retry = Command.make(
     ids: ids("or use --state to select all in one state."),
     state: state(
       ["failed", "parked", "cancelled", "waiting"],
-      "Selects the deliveries in this state, except those with an unknown outcome. Possible duplicates also need --action.",
+      "Selects the deliveries in this state, except those with the code outcome_unknown. Those with maybe_duplicate are selected only with --action.",
     ),
     code: onlyCode,
     first: limit,
@@ -206,7 +206,7 @@ const retry = Command.make(
 ).pipe(
   withHelp({
     summary: "Retries failed, parked or cancelled deliveries.",
-    details: "It resets their attempts.",
+    details: "Their count of attempts starts again.",
     examples: ["actions retry ID", "actions retry --state failed"],
   }),
 )
@@ -223,7 +223,7 @@ const resolve = Command.make(
     ),
     result: Flag.String("result").pipe(
       Flag.withDescription(
-        "With --done: the provider's result, as JSON that fits the result schema in list (default null).",
+        "With --done: the provider's result, as JSON that fits the schema shown by actions list (default null).",
       ),
       Flag.optional,
     ),

@@ -40,7 +40,9 @@ const describe = (report: Report, isDone: boolean): string => {
 export const repair = Command.make(
   "repair",
   {
-    action: Argument.String("ACTION").pipe(Argument.withDescription("The name of an Action.whileStanding.")),
+    action: Argument.String("ACTION").pipe(
+      Argument.withDescription("The name of an action made with Action.whileStanding."),
+    ),
     matches: Argument.String("MATCH").pipe(
       Argument.withDescription(
         "Ids of matches or payments, as reconcile prints them. Without ids, it repairs the writes that were lost when your program's database was restored.",
@@ -77,7 +79,7 @@ export const repair = Command.make(
   }),
 ).pipe(
   withHelp({
-    summary: "Runs an action's apply or revert, so that it agrees with the chain.",
+    summary: "Runs an action's apply or revert function, so that your tables agree with the chain.",
     examples: ["actions repair credit --dry-run", "actions repair credit MATCH"],
   }),
 )

@@ -81,7 +81,7 @@ export const retire = Command.make(
 ).pipe(
   withHelp({
     summary: "Unsubscribes an action that you removed, and cancels its unfinished deliveries.",
-    details: "If you only renamed the action, set its formerly option instead.",
+    details: 'If you only renamed the action, list its old name in the option "formerly" instead.',
     examples: ["actions retire mail --dry-run", "actions retire mail"],
   }),
 )

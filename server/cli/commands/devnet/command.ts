@@ -69,7 +69,7 @@ const flags = {
   ),
   faults: Flag.Literals("faults", ["none", "some", "all"]).pipe(
     Flag.withDescription(
-      "With --simulated. none: no faults; some (default): detectable faults at up to two nodes; all: any fault " +
+      "With --simulated: how the nodes misbehave. some (default) means detectable faults at up to two nodes, and all means any fault " +
         "at any node.",
     ),
     Flag.optional,

@@ -6,7 +6,10 @@ import { withHelp } from "../../terminal/help.ts"
 
 export const exportCommand = Command.make(
   "export",
-  { directory: onDisk(Argument.String("DIR")).pipe(Argument.withDescription("A directory without seeds.")), ...common },
+  {
+    directory: onDisk(Argument.String("DIR")).pipe(Argument.withDescription("A directory without seed files.")),
+    ...common,
+  },
   (options) =>
     Effect.flatMap(
       Effect.promise(() => import("./run.ts")),

@@ -18,7 +18,9 @@ export const init = Command.make(
       Flag.optional,
     ),
     purpose: Flag.Literals("for", NETWORK_PURPOSES).pipe(
-      Flag.withDescription("What the network is for: alerts come at once, and deposits when they are final."),
+      Flag.withDescription(
+        "What the network is for. With alerts, messages are sent at once. With deposits, they wait until their block is final.",
+      ),
       Flag.optional,
     ),
     destination: Flag.Literals("destination", DESTINATION_NAMES).pipe(

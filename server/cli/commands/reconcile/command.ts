@@ -37,7 +37,7 @@ export const reconcile = Command.make(
       "How many seconds a delivery may take to show in the ledger. A difference is checked again after that time. By default 60.",
     ),
     receipts: Flag.Boolean("receipts").pipe(
-      Flag.withDescription("Also reads every block's receipts, to find logs that the RPC endpoint omits."),
+      Flag.withDescription("Also reads every block's receipts, to find logs that the node omits."),
       Flag.withDefault(false),
     ),
     strict: Flag.Boolean("strict").pipe(

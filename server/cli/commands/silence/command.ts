@@ -16,7 +16,7 @@ export const silence = Command.make(
   "silence",
   {
     ids: Argument.String("MONITOR").pipe(Argument.withDescription("The monitors to silence."), Argument.variadic()),
-    duration: optional("for", "For how long, such as 30m, 2h or 1w (default 1h; with --from tomorrow, that day)."),
+    duration: optional("for", "For how long, such as 30m, 2h or 1w (default 1h, or all day with --from tomorrow)."),
     until: optional("until", "Instead of --for: a time with its zone, such as 2030-01-31T18:00Z."),
     from: optional(
       "from",
@@ -29,7 +29,7 @@ export const silence = Command.make(
     watches: repeated("watch", "Silences the monitors of this watch."),
     networks: repeated("network", "Silences the monitors of this network."),
     all: toggle("all", "Silences every monitor."),
-    keys: repeated("key", "Only this key of the monitor's gate, such as one address."),
+    keys: repeated("key", "Only this value of what the monitor's gate groups by, such as one address."),
     sinks: repeated("sink", "Only at this destination."),
     monitors: repeated("monitor", "The same as MONITOR."),
     ...common,

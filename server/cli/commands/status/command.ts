@@ -25,7 +25,7 @@ export const status = Command.make(
   withHelp({
     summary: "Shows the networks, sinks, open alerts and faults.",
     details:
-      "It exits with 1 for a fault, or for an open alert that is not silenced. To notice unacknowledged critical matches, or that no monitor is enabled, read --json.",
+      "It exits with 1 for a fault, or for an open alert that is not silenced. Unacknowledged critical matches don't affect the exit code, and neither does having no enabled monitor. A script can find both in --json.",
     examples: ["status"],
   }),
 )

@@ -16,7 +16,7 @@ export const watch = Command.make(
   {
     addresses: Argument.String("ADDRESS").pipe(
       Argument.withDescription(
-        "A contract or wallet: 0x…, eth:0x…, or a link to it in an explorer or in Safe. By default, those that add wrote files for.",
+        "A contract or wallet: 0x…, eth:0x…, or a link to it in an explorer or in Safe. By default, the addresses for which blockwatcher add wrote monitors.",
       ),
       Argument.variadic(),
     ),
@@ -25,10 +25,10 @@ export const watch = Command.make(
     ),
     abi: optional(
       "abi",
-      "The ABI of these addresses: a bare one, the JSON of Foundry, Hardhat or Etherscan, or a Solidity interface. The watch names the file, so keep it.",
+      "The ABI of these addresses: a bare one, the JSON of Foundry, Hardhat or Etherscan, or a Solidity interface. Keep the file, because the watch stores only its path.",
     ).pipe(Flag.withMetavar("FILE")),
     ...places,
-    yes: yesFlag("Asks nothing, and takes over the files of add that nobody edited."),
+    yes: yesFlag("Asks nothing. The watch replaces monitors from blockwatcher add, unless you edited them."),
   },
   (options) =>
     Effect.flatMap(
@@ -38,7 +38,7 @@ export const watch = Command.make(
 ).pipe(
   withHelp({
     summary: "Watches your addresses, with monitors that the server keeps current.",
-    details: "It adds them to a watch in the seeds, and needs no running server.",
+    details: "It adds the addresses to a watch's seed file, and needs no running server.",
     examples: ["watch ADDRESS", "watch ADDRESS --abi out/Vault.sol/Vault.json", "watch --from addresses.csv"],
   }),
 )
@@ -60,7 +60,7 @@ export const unwatch = Command.make(
 ).pipe(
   withHelp({
     summary: "Stops watching an address.",
-    details: "It removes the address from its watch, and with it its monitors. It needs no running server.",
+    details: "It removes the address and its monitors from the watch. It needs no running server.",
     examples: ["unwatch ADDRESS"],
   }),
 )
