@@ -73,7 +73,7 @@ const MEANINGS: Readonly<Record<string, string>> = {
   action_failing: "a delivery to an action keeps failing, and is still retried",
   action_blocks_skipped: "an action may have missed payments, because the runtime lost its database",
   action_matches_missed:
-    "an action may have missed matches, because it was disconnected from its monitor, a release in between lacked that monitor, or 0.10.0 took it for dropped",
+    "an action may have missed matches, for example because it was disconnected from its monitor, or a release of your program lacked that monitor",
   action_keys_elsewhere: "keyed events went to another event store than an action's, so a repeat can be paid twice",
   action_repeat_refused: "a provider has refused the repeat of a call that it may have paid",
   action_writes_lost: "the program's database has lost an action's writes",

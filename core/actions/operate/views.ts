@@ -134,4 +134,7 @@ export type CallOutcome =
       /** The call's result, as JSON that matches the operation's output schema. */
       readonly result: unknown
     }
-  | { readonly done: false }
+  | {
+      /** The call is sent again under a new idempotency key. So if it was carried out after all, it happens twice. */
+      readonly done: false
+    }

@@ -8,7 +8,7 @@ import { excerpt } from "../../plugin/secrets/excerpt.ts"
  */
 export class NothingDone extends Schema.TaggedError<NothingDone>()("NothingDone", { reason: Schema.String }) {
   override get message() {
-    return `the provider did nothing: ${this.reason}`
+    return `this one request had no effect: ${this.reason}`
   }
   override set message(text: string) {
     replaceMessage(this, text)

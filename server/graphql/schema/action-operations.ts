@@ -131,8 +131,8 @@ mutation("resolveActionDelivery", {
     id,
     done: arg.boolean({
       description:
-        "Whether the provider carried out the call. A wrong `false` makes it happen twice; a wrong `true` " +
-        "means it never happens.",
+        "Whether the provider carried out the call. `false` sends it again under a new idempotency key, so a " +
+        "wrong `false` makes it happen twice. A wrong `true` means that it never happens.",
     }),
     result: arg({
       type: "JSON",

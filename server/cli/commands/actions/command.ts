@@ -218,7 +218,9 @@ const resolve = Command.make(
       Argument.withDescription("The id of a delivery with code outcome_unknown. Check with its provider first."),
     ),
     done: Flag.Boolean("done").pipe(
-      Flag.withDescription("--done: the provider carried out the call; --no-done: it did not, so the call is sent."),
+      Flag.withDescription(
+        "--done: the provider carried out the call; --no-done: it did not, so the call is sent again, under a new idempotency key.",
+      ),
       Flag.optional,
     ),
     result: Flag.String("result").pipe(
