@@ -79,6 +79,7 @@ function* describeLostChanges({ time, forgotten, uses }: Restored): Iterable<str
     const since =
       time === null ? "an earlier time as `since`" : `\`since: "${new Date(Date.parse(time) - 60_000).toISOString()}"\``
     yield `  Addresses that were added later are no longer watched. Add them with changeList, and pass ${since} to find their past payments.`
+    yield "  If a monitor leaves out transfers from listed addresses, as evmDeposits does, list the newer ones before you start, or their transfers are credited."
   }
   yield "  If you rewound a network after the backup, repeat that rewind, or receivers may lack the matches that it retracted."
   if (forgotten.length === 0) yield REWIND_REPEATS

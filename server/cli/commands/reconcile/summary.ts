@@ -93,7 +93,10 @@ function* notesOf(setting: Setting, { to, problems, unread }: Scan, { judged, ch
     yield `A node has reported ${counted(unpaid, "payment")} that the chain has not made, and that the ledger rightly lacks. Replace that node.`
   const earlier = right.filter(({ payment }) => payment === undefined).length
   if (earlier > 0)
-    yield `${counted(earlier, "credit")} would not be matched today. If a list has lost addresses, put them back, because their missing payments are not found.`
+    yield (
+      `${counted(earlier, "credit")} would not be matched today. If a list has lost addresses, put them back, because their missing payments are not found. ` +
+      "If you have listed one of your own addresses late, as after a restore, its transfers may have been credited as deposits. A rewind to before them reverts those."
+    )
   for (const name of new Set(right.flatMap(({ entry }) => entry?.formerName ?? [])))
     yield `What "${name}" has applied counts as this action's, as after a rename. To be sure, compare your table with --rows.`
 }
