@@ -1,10 +1,3 @@
-/*
- * Pauses a token after a very large transfer. blockwatcher holds no private keys, so this asks a relayer, thirdweb's Engine,
- * to send the transaction. Set the four environment variables, and adapt the network, the chain ID and the token's decimals.
- *
- * It requests one pause, and no other until the token has been paused and unpaused. If that transaction fails, later alarms
- * don't try again. So keep the relayer's wallet funded, and send the alarm to a person too.
- */
 import { defineEntity, p } from "@mikro-orm/core"
 import { Action, EventStore, EventType, Provider, Schema } from "blockwatcher"
 import { evmEvent } from "blockwatcher/plugins/evm-rpc"

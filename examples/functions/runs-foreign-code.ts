@@ -20,10 +20,6 @@ const isForeign = (to: string, data: Buffer): boolean => {
   return false
 }
 
-/**
- * Finds a Safe's delegate calls to any contract but MultiSend, also inside a batch. The monitor beside this file needs a node
- * that serves traces, and does not see what the Safe's modules execute.
- */
 export default evmFunction({
   signature: "function runsForeignCode(address to, bytes data) returns (bool)",
   run: async ([to, data]) => isForeign(to.toLowerCase(), Buffer.from(data.slice(2), "hex")),
