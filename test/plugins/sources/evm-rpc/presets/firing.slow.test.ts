@@ -401,7 +401,7 @@ it.live("the presets for prices, balances, deposits and failures", () =>
     yield* resources.putList({ id: "customers", values: [WALLET] })
     for (const [subject, values] of [
       [WALLET, { token }],
-      [token, { list: "customers" }],
+      [token, { list: "customers", payments: "false" }],
     ] as const) {
       yield* expect(
         subject,
