@@ -145,11 +145,12 @@ describe("input above a limit", () => {
   it.live("is refused if its YAML would fill the heap", () =>
     Effect.gen(function* () {
       const folder = yield* temporaryFolder
-      yield* writeFiles(folder, { "lists/l.yaml": "- 1\n".repeat(1_000_000) })
+      const monitor = `id: m\nselector:\n  address:\n${"  - 1\n".repeat(500_000)}`
+      yield* writeFiles(folder, { "monitors/m.yaml": monitor })
       const args = ["--max-old-space-size=200", BIN, "check"]
       const check = yield* launchNode(args, { cwd: folder, env: { BLOCKWATCHER_SEEDS_DIR: folder } })
       assert.strictEqual(yield* check.ended, 1)
-      assert.match(check.output.stdout + check.output.stderr, /lists\/l\.yaml: .*too large for a heap of/)
+      assert.match(check.output.stdout + check.output.stderr, /monitors\/m\.yaml: .*too large for a heap of/)
     }),
   )
 
