@@ -190,11 +190,15 @@ it("labels a durable sink's retries, the reach of Since, and totals truthfully",
 
 it("returns from a match to the same page of a search", async () => {
   const page = await app.open("/matches?monitor=zebra&range=24h")
+  const firstMatch = page.locator(".section li a").first()
   for (const number of [2, 3]) {
+    const before = await firstMatch.getAttribute("href")
     await click(page, "Older")
+    // The earlier rows stay until the next have loaded, and meanwhile another click turns no page.
+    await expect.poll(() => firstMatch.getAttribute("href"), PATIENT).not.toBe(before)
     await sees(page, `${number === 2 ? 50 : 30} matches on page ${number}`)
   }
-  await page.locator(".section li a").first().click()
+  await firstMatch.click()
   await page.getByRole("heading", { name: "What happened at each sink" }).waitFor()
   await page.goBack()
   await sees(page, "30 matches on page 3")
