@@ -40,10 +40,10 @@ describe("a template that explodes", () => {
     }),
   )
 
-  it.live("is refused in resources too, unless it is stored or does no harm", () =>
+  it.live("is refused in resources too, unless it is stored", () =>
     Effect.gen(function* () {
       assert.include((yield* Effect.flip(startWith(doubling("40")))).message, "too much memory")
-      yield* startWith(`{{ range(10 ** 9) }}${"a".repeat(70_000)}`)
+      assert.include((yield* Effect.flip(startWith("a".repeat(70_000)))).message, "at most 65536")
 
       const path = yield* databaseFile
       const lenient = { ...webhook, make: () => Effect.succeed({ timeoutMs: 1_000, deliver: () => Effect.void }) }
