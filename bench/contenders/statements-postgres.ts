@@ -115,6 +115,7 @@ const statementsOf = (newest: number): Readonly<Record<string, readonly [string,
     state === "dead" ? next(i) : all(null),
     all(state === "offered" ? "digest" : null),
     all(state === "dead" ? "transient" : null),
+    all(null),
   ]
   return {
     network: [networkSql.pipeline.postgres, () => ["net"]],
