@@ -102,7 +102,10 @@ const statementsOf = ({
     sessionHits: [sql.sessionHits, (i) => [monitor(i), "r", "", 0, recent(i), recent(i) + 999]],
     offered: [sql.offered, (i) => [newest - (i % 100), network]],
     delivered: [sql.delivered, (i) => [1, null, 1, newest - (i % 100), newest - (i % 100), network]],
-    dead: [sql.dead, (i) => [1, "transient: HTTP 503", "transient", null, 1, 1_000_000_000 + i, newest - (i % 100), network]],
+    dead: [
+      sql.dead,
+      (i) => [1, "transient: HTTP 503", "transient", null, 1, 1_000_000_000 + i, newest - (i % 100), network],
+    ],
     owed: [deliverySql.owed.sqlite, () => [network, sink, 0, 256]],
     openSlots: [deliverySql.openSlots.sqlite, () => [network]],
     nextUndeliveredSink: [deliverySql.nextUndeliveredSink.sqlite, () => [network, ""]],
