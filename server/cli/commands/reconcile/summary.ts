@@ -95,7 +95,8 @@ function* notesOf(setting: Setting, { to, problems, unread }: Scan, { judged, ch
   if (earlier > 0)
     yield (
       `${counted(earlier, "credit")} would not be matched today. If a list has lost addresses, put them back, because their missing payments are not found. ` +
-      "If you have listed one of your own addresses late, as after a restore, its transfers may have been credited as deposits. A rewind to before them reverts those."
+      "If you have listed one of your own addresses late, as after a restore, its transfers may have been credited as deposits. " +
+      "A rewind reverts those, but also every good deposit that no longer matches, so first put lost addresses back and try it with --dry-run."
     )
   for (const name of new Set(right.flatMap(({ entry }) => entry?.formerName ?? [])))
     yield `What "${name}" has applied counts as this action's, as after a rename. To be sure, compare your table with --rows.`
