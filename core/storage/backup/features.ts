@@ -2,6 +2,7 @@
 import type { Native } from "../sqlite/native.ts"
 import { column } from "./sqlite-file.ts"
 
+/** The features about which the report of a restore has advice. Each is true if the database may have used it. */
 export interface UsedFeatures {
   readonly actions: boolean
   readonly lists: boolean

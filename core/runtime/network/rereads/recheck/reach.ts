@@ -21,9 +21,11 @@ export interface Reach {
 
 const BY_BACKTEST = "a backtest shows its matches, so that you can enter the missing ones at the receiver"
 
+const BY_RECONCILE = "reconcile shows what a ledger lacks, and prints the command that sends it"
+
 const prunedText = (noun: PositionNoun, hasGate: boolean): string =>
   `the stored matches of these ${noun}s may have been pruned, so a missed match cannot be told from a delivered one; ` +
-  `${hasGate ? BY_BACKTEST : "reconcile shows what a ledger lacks, and prints the command that sends it"}; a larger journal depth keeps them longer`
+  `${hasGate ? BY_BACKTEST : BY_RECONCILE}; a larger journal depth keeps them longer`
 
 const PRUNED_WINDOWS = `earlier windows of its max_once gate may have been pruned, so a missed match cannot be told from one that the gate discarded; ${BY_BACKTEST}`
 
