@@ -52,9 +52,12 @@ export const markEmitted = (batch: Batch, type: string, events: ReadonlyArray<Ne
   })
 }
 
-/** Whether a delivery's event is from before the restore that has started a generation. */
-const isFromBefore = ({ store, claimed }: Job, generation: number): boolean =>
-  generation > 0 && store.name === RUNTIME && claimed.occurredAt <= restoredAt(generation)
+/**
+ * Whether a delivery's event is from before the restore that has started a generation. This holds for an event store of
+ * the program too, because nothing tells whether that has gone back with the runtime's database.
+ */
+const isFromBefore = ({ claimed }: Job, generation: number): boolean =>
+  generation > 0 && claimed.occurredAt <= restoredAt(generation)
 
 const mayBeRestored = (job: Job, generation: number): boolean =>
   job.claimed.doubt === "restored" || isFromBefore(job, generation)

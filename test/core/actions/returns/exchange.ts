@@ -74,7 +74,7 @@ const onSqliteBooks = Effect.gen(function* () {
   }
 })
 
-const onPostgresBooks = Effect.gen(function* () {
+const onPostgresBooks = Effect.fnUntraced(function* (hasOwnStore: boolean) {
   const server = yield* sharedPostgres
   let url = yield* wait(() => server.database("exchange"))
   const execute = (statement: string) => Effect.promise(() => server.execute(nameIn(url), statement))
@@ -85,7 +85,12 @@ const onPostgresBooks = Effect.gen(function* () {
     connect: Effect.acquireRelease(
       Effect.sync(() => newPool(url)),
       (pool) => Effect.promise(() => pool.end()),
-    ).pipe(Effect.map((pool) => ({ client: { client: fromPg(pool, { isolation: "read committed" }) }, store: {} }))),
+    ).pipe(
+      Effect.map((pool) => ({
+        client: { client: fromPg(pool, { isolation: "read committed" }) },
+        store: hasOwnStore ? { eventStore: EventStore.postgres(`${url}?schema=events`, []) } : {},
+      })),
+    ),
     add: async ({ tx }: any, amount: number): Promise<void> =>
       void (await tx.query("insert into entries values ($1)", [amount])),
     balance: Effect.map(execute("select sum(amount) from entries"), ([row]) => Number(row!["sum"])),
@@ -107,8 +112,11 @@ type Then = (emit: (...args: ReadonlyArray<any>) => PromiseLike<unknown>, event:
 /** The actions of a test, from the options that give an action its client. */
 export type Lineup = ReadonlyArray<(client: object) => Action<any, never>>
 
-export const makeExchange = Effect.fnUntraced(function* (name: "SQLite" | "PostgreSQL", { hasPayments = true } = {}) {
-  const books = name === "SQLite" ? yield* onSqliteBooks : yield* onPostgresBooks
+export const makeExchange = Effect.fnUntraced(function* (
+  name: "SQLite" | "PostgreSQL",
+  { hasPayments = true, hasOwnStore = false } = {},
+) {
+  const books = name === "SQLite" ? yield* onSqliteBooks : yield* onPostgresBooks(hasOwnStore)
   const feed = new DepositFeed()
   feed.append([])
 
@@ -147,10 +155,11 @@ export const makeExchange = Effect.fnUntraced(function* (name: "SQLite" | "Postg
     }
   }
 
-  const start = Effect.fnUntraced(function* (lineup: Lineup) {
+  const start = Effect.fnUntraced(function* (lineup: Lineup, settings: { actionConcurrency?: number } = {}) {
     const { client, store } = yield* books.connect
     const layer = Blockwatcher.layer({
       ...store,
+      settings,
       storage: books.database().storage,
       plugins: [hasPayments ? payingSource(feed, "name") : scriptedSource(feed)],
       actions: lineup.map((make) => make(client)),

@@ -1,11 +1,11 @@
 /* With default settings, a restore neither pays nor credits twice. */
-import { assert } from "@effect/vitest"
+import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { restore } from "../../../../core/storage/backup/restore.ts"
 import { transfer } from "../../../support/scripted-network.ts"
 import { describeEachDatabase } from "../../../support/suites/databases.ts"
 import { backUp } from "../../storage/backup/databases.ts"
-import { amountOf, Deposit, emitOwed, emitReserved, Owed, Reserved, testOn } from "./exchange.ts"
+import { amountOf, Deposit, emitOwed, emitReserved, makeExchange, Owed, Reserved, testOn } from "./exchange.ts"
 
 describeEachDatabase("a restore on %s", (name) => {
   const test = testOn(name)
@@ -171,4 +171,36 @@ describeEachDatabase("a restore on %s", (name) => {
     assert.deepEqual(yield* retry, { balance: 0, paid: [1, 100], parked: ["reserve restored"] })
     assert.deepEqual(yield* cancel, { balance: 0, paid: [1, 100], parked: [] })
   })
+})
+
+describe("a restore of an event store of the program's own", { tags: ["PostgreSQL"] }, () => {
+  const cases = [
+    { title: "a payout that was waiting in the backup", actions: 1, balance: 0 },
+    { title: "the payout of a withdrawal that was not yet debited in the backup", actions: 2, balance: -700 },
+  ]
+  for (const { title, actions: count, balance } of cases) {
+    it.live(`parks ${title}`, () =>
+      Effect.gen(function* () {
+        const exchange = yield* makeExchange("PostgreSQL", { hasOwnStore: true })
+        const { start, book, pay, runUntil, backUpAll, payments } = exchange
+        const lineup = count === 1 ? [pay(Owed)] : [book("reserve", Owed, -1, emitReserved), pay(Reserved)]
+        yield* runUntil(0, lineup)
+        const idle = start(lineup, { actionConcurrency: 0 })
+        yield* Effect.scoped(Effect.flatMap(idle, ({ actions }) => actions.emit(Owed, 700, { key: "first" })))
+        const restoreAll = yield* backUpAll
+        yield* Effect.andThen(runUntil(count, lineup), restoreAll)
+
+        // The bank forgets the key of the payout, as it does after a day.
+        const [key] = payments.keys()
+        payments.clear()
+        const { actions, settled, parked, cancel } = yield* start(lineup)
+        assert.deepEqual(yield* settled(count), { balance, paid: [], parked: ["pay restored"] })
+        assert.include((yield* parked)[0]!.reason!, key!)
+        yield* cancel
+
+        yield* actions.emit(Owed, 5, { key: "second" })
+        assert.deepInclude(yield* settled(2 * count), { paid: [5], parked: [] })
+      }),
+    )
+  }
 })
