@@ -48,9 +48,12 @@ const refuseUnlisted = (
   }
 }
 
+/** The headers in which reverse proxies and tunnels name the client that they forward. */
+const PROXY_HEADERS = ["forwarded", "x-forwarded-for", "x-real-ip"]
+
 /**
- * Protects a server without a token, which listens only on loopback, from other sites that are open in a local browser.
- * `Host` reveals DNS rebinding, and `Origin` reveals cross-site requests.
+ * Protects a server without a token, which listens only on loopback, from reverse proxies, and from other sites that are
+ * open in a local browser. `Host` reveals DNS rebinding, and `Origin` reveals cross-site requests.
  */
 export const guard = (options: GuardOptions, headers: IncomingHttpHeaders): Refusal | null => {
   if (options.hasToken) return refuseUnlisted(options, headers)
@@ -60,6 +63,14 @@ export const guard = (options: GuardOptions, headers: IncomingHttpHeaders): Refu
       status: 403,
       code: "FORBIDDEN",
       message: `This server listens on loopback and answers to localhost and 127.0.0.1 only, not to ${JSON.stringify(headers.host ?? "")}. To serve another name, set BLOCKWATCHER_API_TOKEN.`,
+    }
+  }
+  const proxyHeader = PROXY_HEADERS.find((name) => name in headers)
+  if (proxyHeader !== undefined) {
+    return {
+      status: 403,
+      code: "FORBIDDEN",
+      message: `This request has the header ${proxyHeader}, so it came through a proxy. Without a token, anyone who reaches that proxy would be an admin. Set BLOCKWATCHER_API_TOKEN.`,
     }
   }
   const { origin } = headers

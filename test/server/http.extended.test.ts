@@ -608,6 +608,19 @@ describe("pages of other sites", () => {
     await assertSinkIsKept()
   })
 
+  it("cannot come through a reverse proxy that rewrites Host", async () => {
+    for (const [name, value] of [
+      ["x-forwarded-for", "203.0.113.7"],
+      ["x-real-ip", "203.0.113.7"],
+      ["forwarded", "for=203.0.113.7"],
+    ] as const) {
+      const { status, body } = await raw({ ...json, [name]: value })
+      assert.strictEqual(status, 403, name)
+      assert.match(JSON.parse(body).errors[0].message, new RegExp(`${name}.*BLOCKWATCHER_API_TOKEN`))
+    }
+    await assertSinkIsKept()
+  })
+
   it("are not what this server's own page is, under any name of loopback", async () => {
     const { port } = server.address
     for (const host of [`127.0.0.1:${port}`, `localhost:${port}`, `[::1]:${port}`]) {
