@@ -54,6 +54,7 @@ const MAX_EXPANSIONS = 250_000
 
 /**
  * The bytes of heap that each word, sign and space needs. It is twice what the library keeps, so that half stays free.
+ * A file can thus have about 300,000 values per GiB of heap. JSON and text files need far less memory.
  */
 const HEAP_PER_LEXEME = 600
 
