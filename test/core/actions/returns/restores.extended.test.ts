@@ -59,6 +59,27 @@ describeEachDatabase("a restore on %s", (name) => {
     assert.isEmpty(refunds)
   })
 
+  test("parks a payout of unknown outcome again once it is resolved as not done", function* (exchange) {
+    const { start, payOrRefund, runUntil, backUpAll } = exchange
+    const lineup = [payOrRefund(Owed)]
+    const withdraw = Effect.fnUntraced(function* () {
+      const { actions, settled } = yield* start(lineup)
+      yield* actions.emit(Owed, 700, { key: "request" })
+      yield* settled(1)
+    }, Effect.scoped)
+    // The bank rejects the repeated request after the first restore, which leaves its outcome unknown.
+    yield* runUntil(0, lineup)
+    const restoreFirst = yield* backUpAll
+    yield* Effect.andThen(withdraw(), restoreFirst)
+    yield* withdraw()
+    yield* Effect.flatten(backUpAll)
+
+    const { actions, settled, parked } = yield* start(lineup)
+    assert.deepInclude(yield* settled(1), { paid: [700], parked: ["pay outcome_unknown"] })
+    yield* actions.resolve((yield* parked)[0]!.id, { done: false })
+    assert.deepInclude(yield* settled(1), { paid: [700], parked: ["pay restored"] })
+  })
+
   test("parks the call of an Action.make on a monitor with its old key", function* (exchange) {
     const { feed, start, pay, runUntil, backUpAll, payments } = exchange
     feed.append([transfer(1)])
