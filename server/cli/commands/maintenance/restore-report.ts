@@ -90,8 +90,8 @@ function* describeLostChanges({ time, forgotten, uses }: Restored): Iterable<str
 function* describeActions({ takenOver, losesRecords }: Restored): Iterable<string> {
   yield '  Deliveries to actions that could repeat a provider call, such as a payout, are parked with the code "restored" until you retry or cancel them.'
   if (takenOver === null) {
-    yield "  Events that your program emitted after the backup are gone. If its tables went back too, enter again the withdrawals that"
-    yield "  your provider has paid since, or the balances are too high."
+    yield "  Events that your program emitted after the backup are gone, unless they are in an event store of its own."
+    yield "  If its tables went back too, enter again the withdrawals that your provider has paid since, or the balances are too high."
   }
   if (losesRecords)
     yield '  Your tables may have later credits. So without an event store of your own, all earlier deliveries to actions are parked with the code "records_lost".'

@@ -101,7 +101,7 @@ const makePlan = Effect.fnUntraced(function* (progress: RecheckProgress) {
   const watchedFrom = Math.min(progress.to + 1, ...reaches.map((reach) => reach.watchedFrom))
   progress.advance(
     watchedFrom - 1,
-    `these ${noun}s are before the effectiveFrom of every enabled monitor; a backfill can match them`,
+    `these ${noun}s are before the effectiveFrom of every enabled monitor; a backfill can match them, but would repeat any credit that you have made by hand`,
   )
   progress.next = Math.max(progress.from, Math.min(progress.to + 1, ...reaches.map(({ from }) => from)))
   const checkedFrom = (from: number) => (from > progress.to ? null : Math.max(from, progress.from))
