@@ -101,7 +101,12 @@ it.live.each(CASES.flatMap((one) => ([undefined, "alchemy"] as const).map((plan)
       yield* harness.putWatch([{ address: harness[of] }])
       const { predicate } = (yield* monitor(preset))!
       yield* sampled
-      while (messagesOf(preset).length < 3) yield* Effect.andThen(dip(amount), sampled)
+      // Messages arrive after their block is read, so they are counted only once the alert of a dip has ended.
+      const countEnded = () => messagesOf(preset).filter(({ status }) => status === "resolved").length
+      for (let dips = 1; messagesOf(preset).length < 3; dips++) {
+        yield* Effect.andThen(dip(amount), sampled)
+        yield* harness.until("the alert of the dip ends", () => Effect.sync(() => countEnded() >= dips))
+      }
 
       yield* repeat(2, Effect.andThen(burn(300), sampled))
       yield* harness.told(new RegExp(`${preset} gets percent=${percent}:`))
