@@ -12,6 +12,7 @@ import {
   Match,
   Provider,
   Resources,
+  type Storage,
 } from "../../../../core/index.ts"
 import { endOf } from "../../../../core/model/cursor.ts"
 import { restore } from "../../../../core/storage/backup/restore.ts"
@@ -106,6 +107,12 @@ const onPostgresBooks = Effect.fnUntraced(function* (hasOwnStore: boolean) {
   }
 })
 
+/** The options that give an action its client, and the runtime its event store. */
+interface Connection {
+  readonly client: object
+  readonly store: { readonly eventStore?: Layer.Layer<EventStore, Error, Storage> }
+}
+
 /** What a run does after it has booked an event. */
 type Then = (emit: (...args: ReadonlyArray<any>) => PromiseLike<unknown>, event: any) => PromiseLike<unknown>
 
@@ -156,7 +163,7 @@ export const makeExchange = Effect.fnUntraced(function* (
   }
 
   const start = Effect.fnUntraced(function* (lineup: Lineup, settings: { actionConcurrency?: number } = {}) {
-    const { client, store } = yield* books.connect
+    const { client, store }: Connection = yield* books.connect
     const layer = Blockwatcher.layer({
       ...store,
       settings,
