@@ -1,7 +1,7 @@
-FROM node:24-slim AS build
+FROM node:26-slim AS build
 WORKDIR /src
 COPY . .
-# No dependency needs its install script. The workspace only holds a second copy of Node.
+# No dependency needs its install script. The workspace only holds a script for Windows.
 RUN npm ci --ignore-scripts --workspaces=false && npm run build
 # Keep the locked production dependencies. Effect is a peer, which npm omits while it is also a development dependency.
 # The brokers' clients are optional peers, and stay once they are no longer optional.
@@ -14,7 +14,7 @@ RUN npm pkg delete devDependencies workspaces peerDependenciesMeta \
   && cp -r --parents server/devnet/simulated/seeds /out/app \
   && ln -s blockwatcher.js /out/app/bin/blockwatcher
 
-FROM node:24-slim
+FROM node:26-slim
 COPY --from=build /out/app /app
 COPY --from=build --chown=1000:1000 /out/data /data
 # The server listens on all addresses, so it starts only with BLOCKWATCHER_API_TOKEN or BLOCKWATCHER_TOKENS_FILE.

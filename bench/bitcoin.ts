@@ -1,6 +1,6 @@
 /*
  * Reads full Bitcoin blocks with 100,000 watched addresses, without and with the selector `spend`:
- * `npx node bench/bitcoin.ts`. The node shares the process.
+ * `node bench/bitcoin.ts`. The node shares the process.
  */
 import { hash } from "node:crypto"
 import { Console, Effect } from "effect"

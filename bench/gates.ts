@@ -1,4 +1,4 @@
-/* Measures gates with many keys: `npx node --expose-gc bench/gates.ts [keys] [PostgreSQL URL of an empty database]`. */
+/* Measures gates with many keys: `node --expose-gc bench/gates.ts [keys] [PostgreSQL URL of an empty database]`. */
 import { join } from "node:path"
 import { monitorEventLoopDelay } from "node:perf_hooks"
 import { Console, Effect } from "effect"

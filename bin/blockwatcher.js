@@ -4,7 +4,7 @@ import module from "module"
 import { fileURLToPath, pathToFileURL } from "url"
 import { setFlagsFromString } from "v8"
 
-const NEEDED = 24
+const NEEDED = 26
 const root = fileURLToPath(new URL("..", import.meta.url))
 
 /** Imports a module of the command line. A checkout runs the sources; the published package has only compiled files. */
@@ -21,13 +21,7 @@ const run = async ([command, ...flags]) => {
 
 if (Number(process.versions.node.split(".")[0]) < NEEDED) {
   console.error(
-    "blockwatcher needs Node " +
-      NEEDED +
-      " or newer, and this is " +
-      process.versions.node +
-      ": in a checkout use `npm start` or `npm run serve`, which bring it; elsewhere install Node " +
-      NEEDED +
-      ".",
+    `blockwatcher needs Node ${NEEDED} or newer, and this is ${process.versions.node}: install Node ${NEEDED}.`,
   )
   process.exit(1)
 } else {

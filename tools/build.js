@@ -1,6 +1,6 @@
 // Compiles the package and its console into dist/, and writes the schemas of seeds. After `npm ci` in a checkout, it
 // only writes the types of the API, and links the entry points to the sources.
-// JavaScript, because it can run before Node 24 is installed.
+// JavaScript, so that `npm ci` also passes on an older Node, where `npm start` then says which version to install.
 import { spawnSync } from "node:child_process"
 import { existsSync, realpathSync, rmSync } from "node:fs"
 import { resolve } from "node:path"

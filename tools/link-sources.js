@@ -1,6 +1,6 @@
 // Lets a program in a checkout import "blockwatcher" without a build or a flag. For each entry point of the package, it
 // writes a file of one or two lines into dist/ that re-exports the source.
-// JavaScript, because it can run before Node 24 is installed.
+// JavaScript, for the same reason as build.js.
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs"
 import { posix } from "node:path"
 

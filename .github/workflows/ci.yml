@@ -18,7 +18,7 @@ jobs:
     runs-on: ubuntu-latest
     # `npm run test:setup` installs Debian's packages, which needs root.
     container:
-      image: node:24-bookworm
+      image: node:26-bookworm
       options: --init --shm-size=2g
     timeout-minutes: 150
     steps:

@@ -1,5 +1,5 @@
 // Measures the longest that a page, replay, discard or template holds the event loop.
-// npx node bench/readers/blocking.ts
+// node bench/readers/blocking.ts
 import { loadavg } from "node:os"
 import { monitorEventLoopDelay } from "node:perf_hooks"
 import * as NodeRuntime from "@effect/platform-node/NodeRuntime"

@@ -1,5 +1,5 @@
 // Measures the time from a block to many live subscribers, and what each of them costs the server.
-// npx node bench/readers/fan-out.ts [--readers 1000] [--rate 10] [--seconds 30] [--transport websocket|sse] [--distinct]
+// node bench/readers/fan-out.ts [--readers 1000] [--rate 10] [--seconds 30] [--transport websocket|sse] [--distinct]
 //   [--scope admin|subscribe]
 import { parseArgs } from "node:util"
 import * as NodeRuntime from "@effect/platform-node/NodeRuntime"

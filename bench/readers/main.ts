@@ -1,5 +1,5 @@
 // Measures deliveries and /healthz while subscribers read a long feed from "0", and during a backup.
-// npx node bench/readers/main.ts [--readers 20] [--items 1000000] [--rate 500] [--concurrency 8]
+// node bench/readers/main.ts [--readers 20] [--items 1000000] [--rate 500] [--concurrency 8]
 //   [--transport websocket|sse] [--events]
 import { execFile } from "node:child_process"
 import { once } from "node:events"

@@ -36,8 +36,8 @@ const addRoutes = Effect.fnUntraced(function* (options: MountOptions) {
       return yield* Effect.die(
         new TypeError("GraphqlServer.routes needs NodeHttpServer with HTTP/1; use GraphqlServer.layer"),
       )
-    const socket: Socket & { readonly server?: Server } = request.socket
-    if (socket.server !== undefined) yield* Deferred.succeed(server, socket.server)
+    const { socket } = request
+    if (socket.server) yield* Deferred.succeed(server, socket.server)
     if (isWebSocketUpgrade(request) && upgrade(request, socket, Buffer.alloc(0))) {
       yield* untilClosed(socket)
       return HttpServerResponse.empty({ status: 101 })

@@ -10,7 +10,7 @@ export const root = join(import.meta.dirname, "../..")
 
 const scratch = mkdtempSync(join(tmpdir(), "blockwatcher-installs-"))
 
-/** A user's shell with Node 24: nothing in it leads to the packages of the checkout. */
+/** A user's shell with Node 26: nothing in it leads to the packages of the checkout. */
 const environment: NodeJS.ProcessEnv = {
   ...Object.fromEntries(
     Object.entries(process.env).filter(

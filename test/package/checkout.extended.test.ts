@@ -26,7 +26,7 @@ const checkoutWith = Effect.fnUntraced(function* (files: Readonly<Record<string,
 describe("in a checkout", () => {
   it.live("the README's first program runs with the printed command", () =>
     Effect.gen(function* () {
-      assert.strictEqual(printed("README.md", "sh", "stream.ts"), "RPC_URL=http://127.0.0.1:8545 npx node stream.ts\n")
+      assert.strictEqual(printed("README.md", "sh", "stream.ts"), "RPC_URL=http://127.0.0.1:8545 node stream.ts\n")
       const cwd = yield* checkoutWith({ "stream.ts": printed("README.md", "ts", "// stream.ts") })
       const labels = [0, 1]
       const node = yield* startNode(labels)

@@ -27,7 +27,7 @@ const ENTRIES = Object.keys(manifest.exports)
 
 it.each(ENTRIES)("%s names the Node that it needs under Node 20", (entry) => {
   const { status, stderr } = run(programPath("node-20"), `import "${entry}"`)
-  assert.match(stderr, /Error: blockwatcher needs Node 24 or newer, and this is 20\./, stderr)
+  assert.match(stderr, /Error: blockwatcher needs Node 26 or newer, and this is 20\./, stderr)
   assert.strictEqual(status, 1)
 })
 

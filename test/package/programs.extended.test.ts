@@ -95,17 +95,17 @@ describe("a package of npm that tests need", () => {
       `import { mkdirSync, writeFileSync } from "node:fs"
       const installed = process.argv[process.argv.indexOf("--prefix") + 1] + "/node_modules/@scope/example"
       mkdirSync(installed, { recursive: true })
-      writeFileSync(installed + "/origin", process.version + " " + process.argv.at(-1))
+      writeFileSync(installed + "/origin", process.argv.at(-1))
       process.exit(${exitCode})`,
     )
     vi.stubEnv("npm_execpath", npm)
     return installPrograms({ example: example("1.2.3") })
   }
 
-  it("is installed by our own Node, and found only in its exact version", () => {
+  it("is installed, and found only in its exact version", () => {
     assert.strictEqual(provideWithNpm(0), 0)
     const origin = readFileSync(join(findProgram("example", example("1.2.3"))!, "origin"), "utf8")
-    assert.strictEqual(origin, `${process.version} @scope/example@1.2.3`)
+    assert.strictEqual(origin, "@scope/example@1.2.3")
     assert.isUndefined(findProgram("example", example("1.2.4")))
   })
 

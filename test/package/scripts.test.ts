@@ -8,18 +8,11 @@ import { temporaryFolder } from "../support/process.ts"
 
 const root = join(import.meta.dirname, "../..")
 
-const locked = Object.values<{ bin?: Record<string, string>; os?: string; cpu?: string; resolved?: string }>(
+const locked = Object.values<{ bin?: Record<string, string>; resolved?: string }>(
   JSON.parse(readFileSync(join(root, "package-lock.json"), "utf8")).packages,
 )
 
 describe("npm ci", () => {
-  it("installs Node for Linux, macOS and Windows", () => {
-    assert.sameMembers(
-      locked.filter(({ bin }) => bin?.["node"]).map(({ os, cpu }) => `${os} ${cpu}`),
-      ["linux x64", "linux arm64", "darwin x64", "darwin arm64", "win32 x64"],
-    )
-  })
-
   it("works with any registry, because the lockfile names none", () => {
     assert.isEmpty(locked.filter(({ resolved }) => resolved?.includes("://")))
   })
@@ -48,8 +41,8 @@ describe("npm ci", () => {
 })
 
 describe("the npm scripts", () => {
-  it("use only programs that npm ci installs", () => {
-    const programs = locked.flatMap(({ bin }) => Object.keys(bin ?? {}))
+  it("use only Node and programs that npm ci installs", () => {
+    const programs = ["node", ...locked.flatMap(({ bin }) => Object.keys(bin ?? {}))]
     for (const command of Object.values(manifest.scripts).flatMap((script) => script.split(" && "))) {
       assert.include(programs, command.split(" ")[0])
     }
@@ -57,7 +50,7 @@ describe("the npm scripts", () => {
 
   it("get an exec that passes on arguments and the exit code, for shells without one", () => {
     const command = ["node", "-e", "console.log(process.argv[1]); process.exitCode = 3", "two words"]
-    const { status, stdout } = spawnSync(process.execPath, [join(root, "tools/node/exec.js"), ...command])
+    const { status, stdout } = spawnSync(process.execPath, [join(root, "tools/exec/exec.js"), ...command])
     assert.deepStrictEqual([status, String(stdout)], [3, "two words\n"])
   })
 })

@@ -1,7 +1,7 @@
 /*
  * Records what the manual of a release shows: its examples, the files of its guides, and its names.
  *
- *     npx node --conditions=blockwatcher-source test/released/record-manual.ts CHECKOUT
+ *     node --conditions=blockwatcher-source test/released/record-manual.ts CHECKOUT
  */
 import { execFileSync } from "node:child_process"
 import { globSync, mkdirSync, readFileSync, writeFileSync } from "node:fs"

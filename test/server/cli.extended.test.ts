@@ -240,10 +240,10 @@ describe.concurrent("the blockwatcher command", () => {
     assert.match(output.stderr, /--faults and --seed go with --simulated/)
   })
 
-  it("says in one line what to run instead under an older Node", async ({ start }) => {
-    const older = `Object.defineProperty(process, "versions", { value: { ...process.versions, node: "20.1.0" } })`
+  it("says in one line which Node it needs under an older one", async ({ start }) => {
+    const older = `Object.defineProperty(process, "versions", { value: { ...process.versions, node: "24.1.0" } })`
     const { ended, output } = start(["--import", `data:text/javascript,${encodeURIComponent(older)}`, BIN, "serve"])
     assert.strictEqual(await ended, 1)
-    assert.match(output.stderr, /^blockwatcher needs Node 24 or newer, and this is 20\.1\.0: .*npm start.*\n$/)
+    assert.strictEqual(output.stderr, "blockwatcher needs Node 26 or newer, and this is 24.1.0: install Node 26.\n")
   })
 })

@@ -22,7 +22,7 @@ export const runPrinted = (url: string, command: string, env: Record<string, str
     cwd: tmpdir(),
     env: { ...process.env, BLOCKWATCHER_HOST: hostname, BLOCKWATCHER_PORT: port, ...env },
   }
-  return Effect.callback<{ readonly code: number; readonly output: string }>((resume, signal) => {
+  return Effect.callback<{ readonly code: number | string; readonly output: string }>((resume, signal) => {
     exec(
       command.replace(/^blockwatcher/, `"${process.execPath}" "${BIN}"`),
       { ...options, signal },

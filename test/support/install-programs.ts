@@ -54,7 +54,6 @@ const unpack = (npmScript: string, { name, version }: NpmPackage, prefix: string
 
 /**
  * Installs a package into a temporary folder and then renames that, so that an interrupted installation is never found.
- * npm runs on our own Node, because on an older one it silently leaves out optional binaries, such as Hardhat's EVM.
  */
 const installWithNpm = (npmScript: string, npm: NpmPackage): void => {
   const { prefix } = npm

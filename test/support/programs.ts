@@ -235,7 +235,7 @@ export const howToInstall = (name: string, { apt, conda, playwright, npm }: Prog
     playwright && `run "npx playwright-core install ${playwright}"`,
     npm?.isBare &&
       `unpack the archive of "npm pack ${npm.name}@${npm.version}" as ${join(npm.prefix, "node_modules", npm.name)}`,
-    npm && !npm.isBare && `run "npm install --prefix ${npm.prefix} ${specifiersOf(npm).join(" ")}" with Node 24`,
+    npm && !npm.isBare && `run "npm install --prefix ${npm.prefix} ${specifiersOf(npm).join(" ")}"`,
   ]
   return `${name} is not installed: ${ways.filter(Boolean).join(", ")}, or set ${settingOf(name)} to its path.`
 }

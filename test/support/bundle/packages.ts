@@ -108,7 +108,7 @@ const bundle = async (names: ReadonlyArray<string>, folder: string): Promise<voi
       outDir: folder,
       emptyOutDir: true,
       minify: false,
-      target: "node24",
+      target: "node26",
       rolldownOptions: {
         input: Object.fromEntries(names.map((name) => [entryOf(name), entryOf(name)])),
         output: { keepNames: true, comments: false },

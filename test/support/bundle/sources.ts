@@ -60,7 +60,7 @@ export const bundleSources = async (folder: string): Promise<string> => {
       ssr: true,
       outDir: folder,
       minify: false,
-      target: "node24",
+      target: "node26",
       rolldownOptions: {
         input: Object.fromEntries(ENTRIES.entries()),
         treeshake: false,
