@@ -2,6 +2,7 @@
  * Finds the lines and columns of errors. graphql-js searches the whole operation for those of each error, so a long
  * operation with many errors would take seconds. The lexer has counted them already.
  */
+import { mapAsyncIterator } from "@whatwg-node/promise-helpers"
 import {
   type ASTNode,
   type DocumentNode,
@@ -10,7 +11,7 @@ import {
   type SourceLocation,
   visit,
 } from "graphql"
-import { isAsyncIterable, mapAsyncIterator, type Plugin } from "graphql-yoga"
+import { isAsyncIterable, type Plugin } from "graphql-yoga"
 
 const locationsByNode = new WeakMap<ASTNode, SourceLocation>()
 

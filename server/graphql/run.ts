@@ -45,4 +45,4 @@ export const readPage = <A>(
 export const subscribe = async <A>(
   context: WithServices,
   effect: Effect.Effect<Stream.Stream<A, EngineError | GraphQLError>, EngineError | GraphQLError, Services>,
-): Promise<PacedItems<A>> => new PacedItems(context, await run(context, effect))
+): Promise<AsyncIterable<A>> => new PacedItems(context, await run(context, effect))

@@ -160,7 +160,7 @@ describe("the package", () => {
     project.write("seeds/sinks/bus.json", JSON.stringify([sink, queue]))
     const { exit, output } = project.start([tarball.path(COMMAND), "check"], { BLOCKWATCHER_SEEDS_DIR: "seeds" })
     assert.strictEqual(await exit, 1)
-    assert.include(output(), 'run "npm install @nats-io/jetstream@3.4 @nats-io/transport-node@3.4"')
+    assert.include(output(), 'run "npm install @nats-io/jetstream@3.5 @nats-io/transport-node@3.5"')
     assert.match(output(), /another version \(amqplib 0\.10\.\d+\); run "npm install amqplib@2\.4"/)
   })
 

@@ -69,7 +69,8 @@ describe("a collector", () => {
       const collector = yield* startReceiver()
       collector.always({ kind: "hang" })
       const { logged, run, close } = yield* start(environment(collector.origin, { batchSize: 1 }))
-      for (let i = 0; i < 50; i++) yield* run(Effect.withSpan(Effect.void, "lost"))
+      // The exporter queues 2,048 spans.
+      for (let i = 0; i < 2_100; i++) yield* run(Effect.withSpan(Effect.void, "lost"))
       yield* passUntil(() => logged.length > 0)
       assert.isAtMost(collector.requests.length, 4)
       assert.deepStrictEqual(logged, [

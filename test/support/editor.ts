@@ -2,8 +2,8 @@
 import { mkdtempSync, readFileSync, realpathSync, rmSync, symlinkSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join, relative } from "node:path"
-import { getTextOfJSDocComment, isJSDoc, type Node } from "typescript/unstable/ast"
-import { API, type Project, type Symbol, SymbolFlags } from "typescript/unstable/sync"
+import { getTextOfJSDocComment, isJSDoc, type Node } from "typescript/ast"
+import { API, type Project, type Symbol, SymbolFlags } from "typescript/sync"
 
 const root = join(import.meta.dirname, "../..")
 
@@ -132,7 +132,7 @@ export class Editor {
     const paths = Object.fromEntries([...this.entryPoints].map(([entry, file]) => [entry, [file]]))
     const compilerOptions = { paths, noUnusedLocals: false }
     writeFileSync(config, JSON.stringify({ extends: join(root, "tsconfig.json"), compilerOptions, include: [], files }))
-    return this.api.updateSnapshot({ openProject: config }).getProject(config)!
+    return this.api.createSnapshot({ openProjects: [config] }).getConfiguredProject(config)!
   }
 
   private moduleOf(entry: string): Symbol {

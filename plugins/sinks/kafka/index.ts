@@ -30,6 +30,6 @@ export type KafkaConfig = Input<typeof Config.Encoded>
 export default brokerPlugin({
   name: "kafka",
   config: Config,
-  client: { "@platformatic/kafka": "2.15" },
+  client: { "@platformatic/kafka": "2.20" },
   load: () => import("./sink.ts"),
 })

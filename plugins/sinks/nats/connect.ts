@@ -1,3 +1,4 @@
+import module from "node:module"
 import type { Socket } from "node:net"
 import type { TLSSocket } from "node:tls"
 import {
@@ -5,8 +6,8 @@ import {
   type NatsConnection,
   NatsConnectionImpl,
   setTransportFactory,
+  type Transport,
 } from "@nats-io/transport-node"
-import { nodeResolveHost, NodeTransport } from "@nats-io/transport-node/lib/node_transport.js"
 import { Effect, FiberSet } from "effect"
 import { type Endpoint, formatAddress } from "../../shared/broker/settings.ts"
 import { connectTcp, startTls } from "../../shared/broker/socket.ts"
@@ -25,6 +26,20 @@ interface GuardedOptions extends ConnectionOptions {
   readonly guarded?: { readonly socket: Socket; readonly startTls: () => Promise<TLSSocket> }
 }
 
+interface SocketTransport extends Transport {
+  dial(address: unknown): Promise<Socket>
+  startTLS(): Promise<TLSSocket>
+}
+
+interface TransportModule {
+  readonly NodeTransport: new () => SocketTransport
+  readonly nodeResolveHost: (host: string) => Promise<Array<string>>
+}
+
+// The client's `connect` takes no socket, and so would bypass the egress policy. This is the transport that it builds.
+const requireInClient = module.createRequire(module.findPackageJSON("@nats-io/transport-node", import.meta.url)!)
+const { NodeTransport, nodeResolveHost }: TransportModule = requireInClient("./lib/esm/node_transport.js")
+
 /**
  * Uses the socket in a connection's options. The client has one transport for the whole process, so this is the usual one
  * for the connections of a program that embeds blockwatcher.
@@ -32,7 +47,7 @@ interface GuardedOptions extends ConnectionOptions {
 class GuardedTransport extends NodeTransport {
   declare options: GuardedOptions
 
-  override dial(address: Parameters<NodeTransport["dial"]>[0]): Promise<Socket> {
+  override dial(address: unknown): Promise<Socket> {
     const { guarded } = this.options
     return guarded === undefined ? super.dial(address) : Promise.resolve(guarded.socket)
   }

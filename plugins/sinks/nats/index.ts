@@ -30,6 +30,6 @@ export default brokerPlugin({
   name: "nats",
   config: Config,
   sensitive: ["token", "credentials"],
-  client: { "@nats-io/jetstream": "3.4", "@nats-io/transport-node": "3.4" },
+  client: { "@nats-io/jetstream": "3.5", "@nats-io/transport-node": "3.5" },
   load: () => import("./sink.ts"),
 })

@@ -1,5 +1,5 @@
 import { hash } from "node:crypto"
-import { ed25519 } from "@noble/curves/ed25519"
+import { ed25519 } from "@noble/curves/ed25519.js"
 import { base58 } from "@scure/base"
 
 export const TOKEN_PROGRAMS = [
@@ -14,7 +14,7 @@ const SUFFIX = Buffer.concat([
 
 const isOnCurve = (bytes: Uint8Array): boolean => {
   try {
-    ed25519.ExtendedPoint.fromHex(bytes)
+    ed25519.Point.fromBytes(bytes)
     return true
   } catch {
     return false

@@ -12,8 +12,9 @@ import { Resources } from "../../../core/services/resources.ts"
 import { hasScope, monitorsOf } from "../../access/caller.ts"
 import { builder, type GraphqlContext } from "../builder.ts"
 import { defined } from "../input.ts"
+import { PacedItems } from "../paced.ts"
 import { NOT_SHARED } from "../projection.ts"
-import { subscribe } from "../run.ts"
+import { run, type subscribe } from "../run.ts"
 import type { SharedEvent } from "../shared-results.ts"
 import { CheckpointType, CursorType } from "./cursor.ts"
 import { MatchType } from "./match.ts"
@@ -124,7 +125,7 @@ const subscribeToFeed = async <A extends SharedEvent>(
   open: Parameters<typeof subscribe<A>>[1],
 ): Promise<AsyncIterable<A>> => {
   const limited = Effect.map(open, (stream) => withinLimit(context, stream))
-  return (context.subscription.items = await subscribe(context, limited))
+  return (context.subscription.items = new PacedItems(context, await run(context, limited)))
 }
 
 const openFeed = (

@@ -82,8 +82,9 @@ it.each([
       { providers: { "bank.payout": (text: string) => paid.push(text) } },
     )
     await app.chain.emit(transfers, { args: { from: BOB, to: ALICE, value: 5n } })
+    const orphaned = await app.chain.reorganise(1)
     // A step of the test kit fails if it leaves a delivery parked.
-    await Promise.allSettled([app.chain.include(await app.chain.reorganise(1))])
+    await Promise.allSettled([app.chain.include(orphaned)])
     if (confirmations > 0) await app.chain.mine(confirmations)
     expect([paid, await app.actions.count({ state: "parked" })]).toEqual([["reward"], parked])
   },

@@ -51,9 +51,9 @@ const reader = Effect.fnUntraced(function* (...list: ReadonlyArray<SimulatedNode
     })
 })
 
-const all = <A>(value: A) => KINDS.map(() => value)
+const all = <const A>(value: A) => KINDS.map(() => value)
 
-const allWords = <A>(value: A) => WORDS.map(() => value)
+const allWords = <const A>(value: A) => WORDS.map(() => value)
 
 const nodeWith = (chain: SimulatedChain, ...some: ReadonlyArray<NodeFault>) =>
   Effect.tap(simulatedNode(chain), (node) => Effect.sync(() => node.misbehave(...some)))
