@@ -29,8 +29,8 @@ const LEFT_OUT = [
   "amqplib",
 ]
 
-/** Only tests import these. They must share the program's copies of Effect and viem. */
-const FOR_TESTS = ["viem/accounts", "@effect/vitest", "effect/testing", "effect/Schema"]
+/** Only tests and their SMTP server import these. They must share the program's copies of Effect, viem and nodemailer. */
+const FOR_TESTS = ["viem/accounts", "@effect/vitest", "effect/testing", "effect/Schema", "nodemailer/lib/shared"]
 
 /** Everything that the program and its examples import of packages, such as `effect/cli`. */
 const importedByProgram = async (): Promise<ReadonlyArray<string>> => {
