@@ -5,6 +5,7 @@ import {
   type ConnectionOptions,
   type NatsConnection,
   NatsConnectionImpl,
+  type ServerInfo,
   setTransportFactory,
   type Transport,
 } from "@nats-io/transport-node"
@@ -23,11 +24,16 @@ export interface Server extends Endpoint {
 export type Client = NatsConnection & Pick<NatsConnectionImpl, "protocol">
 
 interface GuardedOptions extends ConnectionOptions {
-  readonly guarded?: { readonly socket: Socket; readonly startTls: () => Promise<TLSSocket> }
+  readonly guarded?: {
+    readonly socket: Socket
+    readonly startTls: () => Promise<TLSSocket>
+    readonly onGreeting: (info: ServerInfo) => void
+  }
 }
 
 interface SocketTransport extends Transport {
   dial(address: unknown): Promise<Socket>
+  peekInfo(): Promise<ServerInfo>
   startTLS(): Promise<TLSSocket>
 }
 
@@ -52,6 +58,12 @@ class GuardedTransport extends NodeTransport {
     return guarded === undefined ? super.dial(address) : Promise.resolve(guarded.socket)
   }
 
+  override async peekInfo(): Promise<ServerInfo> {
+    const info = await super.peekInfo()
+    this.options.guarded?.onGreeting(info)
+    return info
+  }
+
   override startTLS(): Promise<TLSSocket> {
     return this.options.guarded?.startTls() ?? super.startTLS()
   }
@@ -62,6 +74,7 @@ export const connect = Effect.fnUntraced(function* (server: Server, login: Login
   const socket = yield* connectTcp(server)
   const run = yield* FiberSet.makeRuntimePromise()
   const certified = { host: server.certifiedAs ?? server.host, port: server.port }
+  let advertised: Array<string> = []
   const options: GuardedOptions = {
     ...login,
     name: "blockwatcher",
@@ -72,7 +85,11 @@ export const connect = Effect.fnUntraced(function* (server: Server, login: Login
     noAsyncTraces: true,
     // Without this, it uses TLS if the server offers it.
     ...(server.tls !== null && { tls: {} }),
-    guarded: { socket, startTls: () => run(startTls(socket, certified, server.tls ?? {})) },
+    guarded: {
+      socket,
+      startTls: () => run(startTls(socket, certified, server.tls ?? {})),
+      onGreeting: (info) => void (advertised = info.connect_urls ?? []),
+    },
   }
   const client = yield* Effect.tryPromise({
     try: () => {
@@ -81,6 +98,10 @@ export const connect = Effect.fnUntraced(function* (server: Server, login: Login
     },
     catch: (error) => connectFailure(server, error),
   })
+  // `ignoreClusterUpdates` keeps a failed login from trying other servers. But it also drops their addresses, which the
+  // sink needs to fail over.
+  client.protocol.info!.connect_urls = advertised
+  client.protocol.options.ignoreClusterUpdates = false
   // Not awaited, because it first writes to a server that may hang.
   yield* Effect.addFinalizer(() => Effect.sync(() => void client.close()))
   return client

@@ -262,6 +262,21 @@ describe("the nats sink", async () => {
     yield* waitFor("it fails over", outcomeOf(both), (outcome) => outcome.includes("no stream"))
     assert.match(yield* outcomeOf(one), /^Transient: .*connection refused.*the egress policy does not allow 127.0.0.2/)
   })
+
+  test("fails over to a server that has joined the cluster after it connected", function* () {
+    const route = `127.0.0.1:${yield* Effect.promise(freePort)}`
+    const first = yield* startNats({ stream: null, settings: `cluster { name: test, listen: "${route}" }` })
+    const sink = yield* Effect.provide(makeSink(nats, first.config), pluginServices({}, { loopback: true, allow: [] }))
+    assert.match(yield* outcomeOf(sink), /no stream/)
+    const settings = `cluster { name: test, listen: "127.0.0.1:-1", routes: ["nats://${route}"] }`
+    yield* startNats({ stream: null, settings })
+    const advertised = first.use(async ({ info }) => info?.connect_urls ?? [])
+    yield* waitFor("the servers know each other", advertised, ({ length }) => length === 2)
+    // This answer comes behind the server's notice of the change.
+    assert.match(yield* outcomeOf(sink), /no stream/)
+    yield* first.kill
+    yield* waitFor("it fails over", outcomeOf(sink), (outcome) => outcome.includes("no stream"))
+  })
 })
 
 describe("the nats sink behind a load balancer without a server", () => {
