@@ -3,6 +3,7 @@
  * the product, and never into a worker of vitest. One timer runs at a time, and none while a file is being read or written.
  * The order of all work thus depends only on the seed.
  */
+import { createHook } from "node:async_hooks"
 import { syncBuiltinESMExports } from "node:module"
 import { replaceNetwork, resetNetwork } from "./network.ts"
 import { replaceProcesses, resetProcesses } from "./processes.ts"
@@ -26,7 +27,18 @@ const MOST_TURNS = 3_000_000
 
 const activeRequests: () => ReadonlyArray<unknown> = Reflect.get(process, "_getActiveRequests")
 
-const isBusy = (): boolean => scheduler.realWork.length > 0 || activeRequests().length > 0
+/** The reads and writes of whole files that are under way. Node does not list them among its active requests. */
+const fileJobs = new Set<number>()
+
+createHook({
+  trackPromises: false,
+  init: (id, type, _, resource) => {
+    if (type === "FSREQCALLBACK" && resource.constructor.name.endsWith("FileJob")) fileJobs.add(id)
+  },
+  before: (id) => void fileJobs.delete(id),
+}).enable()
+
+const isBusy = (): boolean => scheduler.realWork.length > 0 || fileJobs.size > 0 || activeRequests().length > 0
 
 /** Plays work from the beginning of time. It fails if the work cannot end, or if anything throws uncaught. */
 export const inWorld = async <A>(seed: number, machine: Machine, work: () => Promise<A>): Promise<A> => {
