@@ -48,4 +48,5 @@ const run = (...args) => {
 for (const folder of ["dist", "schemas"]) rmSync(folder, { recursive: true, force: true })
 run(TSC, "-p", "tsconfig.build.json", "--noCheck")
 run("dist/server/cli/main.js", "schema", "--out", "schemas")
-run(VITE, "build", "--config", "server/console/vite.config.ts", "--outDir", resolve("dist/console"))
+// A server of this checkout may be building its own console meanwhile, into another folder.
+run(VITE, "build", "--config", "server/console/vite.config.ts", "--outDir", resolve("dist/console"), "--bypass-lock")
