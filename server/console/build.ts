@@ -67,7 +67,7 @@ const removeOldBuilds = async (cache: string, current: string): Promise<void> =>
 /** Runs Vite. An interruption kills it and waits for its end, so that it writes nothing afterwards. */
 const runVite = (root: string, outDir: string) => {
   // Each build has a folder of its own, so several may run at once.
-  const args = [VITE, "build", "--config", CONFIG, "--configLoader", "native", "--outDir", outDir, "--bypass-lock"]
+  const args = [VITE, "build", "--config", CONFIG, "--configLoader", "native", "--bypass-lock", "--outDir", outDir]
   // The server's variables hold secrets, and a NODE_ENV that would change the build.
   const env = { PATH: process.env["PATH"] }
   return Effect.acquireUseRelease(
