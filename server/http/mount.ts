@@ -1,8 +1,7 @@
 /* The control plane under a path of the program's own server. */
-import type { IncomingMessage, ServerResponse } from "node:http"
+import { type IncomingMessage, ServerResponse } from "node:http"
 import { Server } from "node:net"
 import type { Duplex } from "node:stream"
-import { Server as TlsServer } from "node:tls"
 import { Config, Effect, Exit, Redacted, Scope } from "effect"
 import { PublicUrl } from "../../core/flow/message/console-links.ts"
 import { type OptionKeys, refuseUnknownOptions } from "../../core/plugin/config/unknown-options.ts"
@@ -105,12 +104,16 @@ export const isWebSocketUpgrade = (request: IncomingMessage & { readonly upgrade
  * Gives an upgrade back to its server as an ordinary request. Node does that by itself only while nobody listens for
  * upgrades, so our listener would make the program's routes hang for clients that offer HTTP/2, as Java's does.
  */
-const declineUpgrade = (server: Server, request: IncomingMessage, socket: Duplex, head: Buffer): void => {
-  const { upgrade: _, ...headers } = request.headersDistinct
-  const lines = Object.entries(headers).flatMap(([name, values = []]) => values.map((value) => `${name}: ${value}\r\n`))
-  const text = `${request.method} ${request.url} HTTP/${request.httpVersion}\r\n${lines.join("")}\r\n`
-  socket.unshift(Buffer.concat([Buffer.from(text, "latin1"), head]))
-  server.emit(server instanceof TlsServer ? "secureConnection" : "connection", socket)
+const declineUpgrade = (server: Server, request: IncomingMessage, upgraded: Duplex): void => {
+  const { socket } = request
+  const response = new ServerResponse(request)
+  // Node reads the body of such a request, but no longer looks after its connection.
+  response.shouldKeepAlive = false
+  response.assignSocket(socket)
+  response.once("finish", () => socket.destroySoon())
+  socket.on("drain", () => response.emit("drain")).once("close", () => request.destroy())
+  upgraded.on("error", () => socket.destroy())
+  server.emit("request", Object.assign(request, { upgrade: false }), response)
 }
 
 /** Makes the handlers, which close with the scope at the latest. */
@@ -135,7 +138,7 @@ export const mount = Effect.fnUntraced(function* (
     upgrade(this: unknown, request, socket, head) {
       if (isWebSocketUpgrade(request) && handlers.upgrade(request, socket, head)) return true
       // `this` is the server only if the function itself is the listener.
-      if (this instanceof Server && this.listenerCount("upgrade") === 1) declineUpgrade(this, request, socket, head)
+      if (this instanceof Server && this.listenerCount("upgrade") === 1) declineUpgrade(this, request, socket)
       return false
     },
     close: () => Effect.runPromise(close),

@@ -1,5 +1,6 @@
 import { once } from "node:events"
 import { type OutgoingHttpHeaders, request } from "node:http"
+import { connect } from "node:net"
 import { tmpdir } from "node:os"
 import { text } from "node:stream/consumers"
 import { gzipSync } from "node:zlib"
@@ -148,6 +149,19 @@ it("an upgrade that no other listener can take is served as an ordinary request"
   assert.strictEqual((await post(`${origin}/own`, QUERY, offer)).body, QUERY)
   assert.deepEqual(await post(api, QUERY, offer), ANSWER)
   assert.match(String(await once(new WebSocket(`${origin}/nothing`), "error")), /404/)
+})
+
+it("a client that resets such a request in the middle of its body does not end the program", async () => {
+  const { api } = await serve(onExpressBehind(load("express").json()), (await startScripted()).runtime)
+  const { hostname, port, pathname } = new URL(api)
+  for (const protocol of ["h2c", "websocket"]) {
+    const client = connect(Number(port), hostname)
+    const headers = `Host: ${hostname}\r\nConnection: Upgrade\r\nUpgrade: ${protocol}\r\nContent-Length: 100`
+    client.write(`POST ${pathname} HTTP/1.1\r\n${headers}\r\n\r\n{`)
+    await once(client, "data")
+    client.resetAndDestroy()
+  }
+  assert.deepEqual(await post(api, QUERY), ANSWER)
 })
 
 it("the commands work against the path", { timeout: PATIENCE_MS }, async () => {
