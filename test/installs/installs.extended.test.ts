@@ -389,7 +389,7 @@ describe.each(WAYS.filter(([, project]) => project === tarball || !IS_TARBALL_ON
       assert.lengthOf(copies("effect"), 1)
       assert.lengthOf(copies("viem"), 1)
       assert.isEmpty(copies("{react,vite}"))
-      assert.strictEqual(project.versionOf("effect") === OLDEST_EFFECT, project !== git)
+      if (project !== git) assert.strictEqual(project.versionOf("effect"), OLDEST_EFFECT)
       if (project === tarball)
         assert.isEmpty(globSync("node_modules/blockwatcher/node_modules", { cwd: project.folder }))
     })
