@@ -14,7 +14,7 @@ import { guard, isJson, notJson } from "./guard.ts"
 import { actionsHealth, canServe, healthBody, isReady, statusOf } from "./health.ts"
 import { metricsBody, METRICS_TYPE } from "./metrics.ts"
 import { handleCors } from "./origins.ts"
-import { refuseParsedBody } from "./parsed-body.ts"
+import { refuseParsedBody, shieldChunkedBody } from "./parsed-body.ts"
 import { watchEventLoop } from "./process-metrics.ts"
 import { notFound, type Refusal, sendJson, sendRefusal, sendText } from "./reply.ts"
 import { isUpload, MAX_UPLOAD_BYTES } from "./upload.ts"
@@ -62,6 +62,7 @@ export const makeHandlers = Effect.fnUntraced(function* (
     const mayBeLarge = isUpload(request.headers, caller)
     const refusal = refuseParsedBody(request, mayBeLarge ? MAX_UPLOAD_BYTES : MAX_MESSAGE_BYTES)
     if (refusal !== null) return sendRefusal(response, refusal)
+    shieldChunkedBody(request)
     const handle = mayBeLarge ? uploads : yoga
     return void (yield* Effect.promise(async () => handle(request, response, { caller, confirm, countSubscription })))
   })
