@@ -107,13 +107,16 @@ export const isWebSocketUpgrade = (request: IncomingMessage & { readonly upgrade
 const declineUpgrade = (server: Server, request: IncomingMessage, upgraded: Duplex): void => {
   const { socket } = request
   const response = new ServerResponse(request)
-  // Node reads the body of such a request, but no longer looks after its connection.
+  // Node reads the body of such a request, but leaves its connection to the listener.
   response.shouldKeepAlive = false
   response.assignSocket(socket)
   response.once("finish", () => socket.destroySoon())
-  socket.on("drain", () => response.emit("drain")).once("close", () => request.destroy())
+  socket.on("drain", () => response.emit("drain"))
+  socket.once("close", () => request.destroy())
+  // While the body is unread, this is another stream than the socket. An unhandled error of it would end the process.
   upgraded.on("error", () => socket.destroy())
-  server.emit("request", Object.assign(request, { upgrade: false }), response)
+  Object.assign(request, { upgrade: false })
+  server.emit("request", request, response)
 }
 
 /** Makes the handlers, which close with the scope at the latest. */

@@ -1,5 +1,4 @@
 import type { IncomingMessage } from "node:http"
-import { Readable } from "node:stream"
 import { Result } from "effect"
 import { tooDeep } from "../../core/model/nesting.ts"
 import { tooLargeMessage } from "../graphql/yoga.ts"
@@ -30,13 +29,4 @@ export const refuseParsedBody = (
     return { status: 413, code: "REQUEST_ENTITY_TOO_LARGE", message: tooLargeMessage(maxBytes) }
   // Yoga would try to read such a body from the stream again.
   return Object.keys(body ?? {}).length === 0 ? NO_BODY : null
-}
-
-/**
- * Makes Yoga read a chunked body through another stream. It destroys the stream of a body that exceeds the limit, and
- * destroying the request itself would reset the connection before the refusal is sent.
- */
-export const shieldChunkedBody = (request: IncomingMessage & { body?: unknown }): void => {
-  if (request.method === "POST" && !request.readableEnded && "transfer-encoding" in request.headers)
-    request.body = Readable.from(request.iterator({ destroyOnReturn: false }))
 }

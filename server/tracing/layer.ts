@@ -49,10 +49,11 @@ const makeCollectorLog = Effect.fnUntraced(function* (endpoint: URL) {
   return { down, up }
 })
 
+/** Makes a tracer that exports its spans to the collector, and logs when they are dropped. */
 const makeTracer = Effect.fnUntraced(function* (environment: TracingEnvironment) {
   const { endpoint, compression, headers, timeoutMs, delayMs, batchSize, serviceName, resource, share } = environment
   const { down, up } = yield* makeCollectorLog(endpoint)
-  const run = yield* FiberSet.makeRuntime()
+  const runFork = yield* FiberSet.makeRuntime()
   const client = HttpClient.transform(yield* HttpClient.HttpClient, (exchange, request) =>
     exchange.pipe(
       // The timeout covers the body too, which is cached for later reads.
@@ -76,7 +77,7 @@ const makeTracer = Effect.fnUntraced(function* (environment: TracingEnvironment)
     compression,
     exportInterval: delayMs,
     maxBatchSize: batchSize,
-    onDrop: () => void run(down("the collector cannot keep up")),
+    onDrop: () => void runFork(down("the collector cannot keep up")),
     sampler: { ratio: share },
     shutdownTimeout: LAST_MS,
   }).pipe(

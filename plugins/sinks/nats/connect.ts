@@ -27,16 +27,19 @@ interface GuardedOptions extends ConnectionOptions {
   readonly guarded?: {
     readonly socket: Socket
     readonly startTls: () => Promise<TLSSocket>
+    /** Receives the first message of the server, which has the addresses of its cluster. */
     readonly onGreeting: (info: ServerInfo) => void
   }
 }
 
+/** The methods of the client's transport that we override. The client exports no type for them. */
 interface SocketTransport extends Transport {
   dial(address: unknown): Promise<Socket>
   peekInfo(): Promise<ServerInfo>
   startTLS(): Promise<TLSSocket>
 }
 
+/** What we use of the client's private file `node_transport.js`. */
 interface TransportModule {
   readonly NodeTransport: new () => SocketTransport
   readonly nodeResolveHost: (host: string) => Promise<Array<string>>

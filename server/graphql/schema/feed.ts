@@ -125,7 +125,9 @@ const subscribeToFeed = async <A extends SharedEvent>(
   open: Parameters<typeof subscribe<A>>[1],
 ): Promise<AsyncIterable<A>> => {
   const limited = Effect.map(open, (stream) => withinLimit(context, stream))
-  return (context.subscription.items = new PacedItems(context, await run(context, limited)))
+  const items = new PacedItems(context, await run(context, limited))
+  context.subscription.items = items
+  return items
 }
 
 const openFeed = (
