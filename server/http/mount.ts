@@ -115,6 +115,7 @@ const declineUpgrade = (server: Server, request: IncomingMessage, upgraded: Dupl
   socket.once("close", () => request.destroy())
   // While the body is unread, this is another stream than the socket. An unhandled error of it would end the process.
   upgraded.on("error", () => socket.destroy())
+  if (request.headers.expect?.toLowerCase() === "100-continue") response.writeContinue()
   Object.assign(request, { upgrade: false })
   server.emit("request", request, response)
 }

@@ -148,6 +148,7 @@ it("an upgrade that no other listener can take is served as an ordinary request"
   const offer = { connection: "Upgrade", upgrade: "h2c" }
   assert.strictEqual((await post(`${origin}/own`, QUERY, offer)).body, QUERY)
   assert.deepEqual(await post(api, QUERY, offer), ANSWER)
+  assert.deepEqual(await post(api, QUERY, { ...offer, expect: "100-continue" }), ANSWER)
   assert.match(String(await once(new WebSocket(`${origin}/nothing`), "error")), /404/)
 })
 
