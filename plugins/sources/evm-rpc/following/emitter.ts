@@ -4,7 +4,7 @@
  * Only `emit` moves the cursor, after the pipeline has taken the batch, so a failed step can be repeated.
  */
 import { Effect } from "effect"
-import type { Cursor, RecordId, SourceBatch, SourceRecord } from "../../../../core/plugin/index.ts"
+import type { Cursor, Decoding, RecordId, SourceBatch, SourceRecord } from "../../../../core/plugin/index.ts"
 import { compareCursors, minCursor, nextOf, startOf, within } from "../../../../core/plugin/index.ts"
 import { nearBlocks } from "../config.ts"
 import type { BatchDeferrals } from "../reading/batch-deferrals.ts"
@@ -111,11 +111,16 @@ export const makeEmitter = (parts: FollowerParts) => {
     if (awaited.some((id) => routing.interests.has(id) && !pending.has(id))) yield* emitRecords([])
   })
 
+  const hashOf = (block: number) => known.hashOf(block)
+
   /** Scans a piece of the factories' past, and emits the children in it. Returns whether it has read any blocks. */
   const emitFactoryPast = Effect.fnUntraced(function* (latest: Header, isBeforeStart: boolean) {
     const deepEnd = latest.number - nearBlocks(config)
     const before = yield* currentRouting
-    const read = yield* past.read(cursor, { deepEnd, hashOf: (block) => known.hashOf(block) })
+    const report = ({ interest, ...found }: Decoding) =>
+      run.report?.({ ...found, interest: before.interests.get(interest)!, level: "error", decodedAt: latest.number }) ??
+      Effect.void
+    const read = yield* past.read(cursor, { deepEnd, hashOf, users: before.factories, report })
     for (const id of before.pending.keys()) {
       const finding = { subject: "factory", level: "error", problem: past.failure } as const
       yield* run.report?.({ interest: before.interests.get(id)!, ...finding }) ?? Effect.void

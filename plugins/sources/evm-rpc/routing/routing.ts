@@ -13,7 +13,7 @@ import { ENCODED } from "./log-events.ts"
 import type { LogFilter } from "./log-filter.ts"
 import { LogListMatcher } from "./log-lists.ts"
 import { compileLogs, type LogRouting } from "./log-routing.ts"
-import { SignatureCheck } from "./signature-check.ts"
+import { type FactoryUser, SignatureCheck } from "./signature-check.ts"
 import { StateRoute } from "./state-route.ts"
 import { TraceRouting, TransferRouting } from "./trace-routing.ts"
 import { TransactionRouting } from "./transaction-routing.ts"
@@ -106,7 +106,7 @@ export class Routing {
   readonly blocks: ReadonlyArray<string>
   readonly listed: ListedFactories
   /** The factories of each interest. */
-  readonly factories: ReadonlyArray<{ readonly id: string; readonly factory: WatchedFactory }>
+  readonly factories: ReadonlyArray<FactoryUser>
   /**
    * Interests that are left out until the past of their factory is known, with what they wait for. Of a list of
    * factories, only the unknown ones are left out.
@@ -156,14 +156,15 @@ export class Routing {
             .filter(isFollowed)
             .map((factory) => ({ id, watched: { ...watched, factory } }))
     const readyEvents = events.flatMap(ready)
-    const followedFactories = made.map(({ factory }) => factory).filter(isFollowed)
+    const readyUsers = made.filter(({ factory }) => isFollowed(factory))
+    const followedFactories = readyUsers.map(({ factory }) => factory)
     this.logs = compileLogs(readyEvents, followedFactories, factories, this.hasPayments)
     const readyCalls = calls.flatMap(ready).map(({ id, watched }) => ({
       id,
       watched,
       children: watched.factory === null ? null : factories.of(watched.factory),
     }))
-    this.signatures = new SignatureCheck([...readyEvents, ...readyCalls], factories)
+    this.signatures = new SignatureCheck(readyEvents, readyUsers, factories)
     const transfers = ofKind("native_transfer")
     this.transactionInterests = new Set([...readyCalls, ...ofKind("transaction"), ...transfers].map(({ id }) => id))
     this.transfers = transfers.length === 0 ? null : new TransferRouting(transfers)

@@ -10,11 +10,14 @@
  * For example, a selector has `Deposit(address user, uint256 amount)`, which means 1 topic and 64 bytes of data. The
  * contract indexes `user`, so its logs have 2 topics and 32 bytes. They are counted as undecodable, and the monitor's
  * problem suggests `event Deposit(address indexed user, uint256 amount)`.
+ *
+ * A factory's announcements are all checked, and one that decodes does not clear the problem of another, whose contract
+ * stays unwatched.
  */
 import { counted, type Decoding, type ListView, type SourceBatch } from "../../../../core/plugin/index.ts"
 import { evmAddress } from "../../../shared/evm-address.ts"
-import type { WatchedCalls } from "../selectors/call.ts"
 import type { WatchedEvents } from "../selectors/event.ts"
+import type { WatchedFactory } from "../selectors/factory.ts"
 import type { WatchedEvent } from "../selectors/log-event.ts"
 import type { NamedParameter } from "../wire/abi.ts"
 import { compileArguments, type DecodeArguments } from "../wire/decode.ts"
@@ -65,7 +68,17 @@ const fittingSignatures = ({ name, signature, parameters: given }: WatchedEvent,
     .map((parameters) => `event ${name}${format(parameters)}`)
     .toArray()
 
-type Wanted = Omit<ListedEvent, "shape"> & { readonly list?: Pick<ListView, "has"> | null }
+interface Wanted extends Omit<ListedEvent, "shape"> {
+  readonly list?: Pick<ListView, "has"> | null
+  /** Set if the event is a factory's, so that each log that does not decode may leave a contract unwatched. */
+  readonly announces?: boolean
+}
+
+/** A factory, and an interest that watches its children. */
+export interface FactoryUser {
+  readonly id: string
+  readonly factory: WatchedFactory
+}
 
 /** A position after the last topic. A bucket that begins there selects by address alone. */
 const AFTER_ALL_TOPICS = 4
@@ -84,20 +97,20 @@ export const isTokenStandard = ({ signature, parameters }: WatchedEvent): boolea
 
 /**
  * The advice on how to watch both an event and the other form that this log has. One selector can tell its forms apart
- * only by their count of topics.
+ * only by their count of topics, and a factory has one form.
  */
-const wayToWatchBoth = (event: WatchedEvent, log: Log): string =>
-  event.topics === log.topics.length ? "use a monitor for each form" : "list both forms"
+const wayToWatchBoth = (event: WatchedEvent, log: Log, announces: boolean): string =>
+  announces || event.topics === log.topics.length ? "use a monitor for each form" : "list both forms"
 
 const describeMismatch = (event: WatchedEvent, log: Log): string =>
   `logs of ${event.signature} from ${evmAddress.format(log.address)} do not decode as the selector describes them: the one in block ${log.block} ` +
   `has ${counted(log.topics.length - 1, "indexed argument")} and ${(log.data.length - 2) / 2} bytes of data`
 
-const describe = (event: WatchedEvent, log: Log, fitting: ReadonlyArray<string>): string =>
+const describe = (event: WatchedEvent, log: Log, fitting: ReadonlyArray<string>, announces: boolean): string =>
   `${describeMismatch(event, log)}. ` +
   (fitting.length === 0
     ? "No placement of 'indexed' fits it; check the address and the contract's ABI"
-    : `Put 'indexed' where the contract has it, or ${wayToWatchBoth(event, log)}. Signatures that would fit: ${fitting.join(" or ")}`)
+    : `Put 'indexed' where the contract has it, or ${wayToWatchBoth(event, log, announces)}. Signatures that would fit: ${fitting.join(" or ")}`)
 
 /** Collects, for one batch, which interests can decode their logs and how many logs did not decode. */
 class DecodingResults {
@@ -118,12 +131,14 @@ export class Form {
   readonly event: WatchedEvent
   readonly #shape: LogShape
   readonly #fits: Fits
+  readonly #announces: boolean
   /** The last search for other signatures, which costs far more than decoding. */
   #last = { size: "", fitting: [] as ReadonlyArray<string> }
 
-  constructor(event: WatchedEvent, shape: LogShape) {
+  constructor(event: WatchedEvent, shape: LogShape, announces = false) {
     this.event = event
     this.#shape = shape
+    this.#announces = announces
     this.#fits = compileFit(event.parameters)
   }
 
@@ -135,7 +150,7 @@ export class Form {
     const size = `${log.topics.length} ${log.data.length}`
     if (this.#last.size !== size) this.#last = { size, fitting: fittingSignatures(this.event, log) }
     const { fitting } = this.#last
-    return isRead && fitting.length === 0 ? null : describe(this.event, log, fitting)
+    return isRead && fitting.length === 0 ? null : describe(this.event, log, fitting, this.#announces)
   }
 }
 
@@ -145,12 +160,15 @@ export class Form {
  */
 const KEPT_PROOFS = 20_000
 
+const UNWATCHED = "contracts of the factory may be unwatched, because"
+
 /**
- * Checks that the logs with one first topic decode, either for the interests that name their contracts or for those
- * that watch all. The former are judged per address.
+ * Checks that the logs with one first topic decode: as announcements of factories, for the interests that name their
+ * contracts, or for those that watch all. The first two are judged per address.
  */
 class TopicCheck {
   readonly isPerAddress: boolean
+  readonly #announces: boolean
   readonly #lists: ReadonlyMap<string, Wanted["list"]>
   readonly #bucket: Bucket
   readonly #forms = new Map<LogShape, Form>()
@@ -163,9 +181,11 @@ class TopicCheck {
     const shapeOf = makeShapes()
     const listed = wanted.map((one) => ({ ...one, shape: shapeOf(one.event) }))
     this.isPerAddress = namesContracts(wanted[0]!)
+    this.#announces = wanted[0]!.announces === true
     this.#lists = new Map(wanted.map(({ id, list }) => [id, list]))
     this.#bucket = new Bucket(listed, AFTER_ALL_TOPICS)
-    for (const { shape, event } of listed) if (!this.#forms.has(shape)) this.#forms.set(shape, new Form(event, shape))
+    for (const { shape, event } of listed)
+      if (!this.#forms.has(shape)) this.#forms.set(shape, new Form(event, shape, this.#announces))
   }
 
   beginBatch(hasOtherLists: boolean): void {
@@ -185,11 +205,17 @@ class TopicCheck {
     if (verdicts.size === 0) return false
     const failed: Array<Form> = []
     for (const [interest, { form, problem }] of verdicts) {
-      results.add(interest, `${form.event.signature} ${address}`, problem, problem && describeMismatch(form.event, log))
+      const subject = `${form.event.signature} ${address}`
+      const ifDerived = problem && describeMismatch(form.event, log)
+      // It gets a subject of its own, which no log that decodes will clear.
+      if (this.#announces && problem !== null)
+        results.add(interest, `announcement ${subject}`, `${UNWATCHED} ${problem}`, `${UNWATCHED} ${ifDerived}`)
+      else results.add(interest, subject, problem, ifDerived)
       if (problem !== null) failed.push(form)
     }
     const missed = failed.filter(({ event }) => event.topics !== log.topics.length)
     if (failed.length === 0) {
+      if (this.#announces) return false
       if (proofs.size >= KEPT_PROOFS) proofs.clear()
       proofs.set(address, { block: log.block, index: log.index })
     } else if (missed.length === failed.length) this.#missed.add(`${log.topics.length} ${address}`)
@@ -227,20 +253,24 @@ export class SignatureCheck {
   #version = -1
 
   constructor(
-    interests: ReadonlyArray<{ readonly id: string; readonly watched: WatchedEvents | WatchedCalls }>,
+    interests: ReadonlyArray<{ readonly id: string; readonly watched: WatchedEvents }>,
+    users: ReadonlyArray<FactoryUser>,
     factories: Factories,
   ) {
     const wanted = interests.flatMap(({ id, watched }): ReadonlyArray<Wanted> => {
       const { addresses, factory } = watched
       const children = factory === null ? null : factories.of(factory)
       const list = listOfField(watched, "address")
-      const own =
-        watched.kind === "event" ? watched.events.map((event) => ({ id, addresses, children, event, list })) : []
-      return factory === null
-        ? own
-        : [...own, { id, addresses: factory.addresses, children: null, event: factory.event }]
+      return watched.events.map((event) => ({ id, addresses, children, event, list }))
     })
-    const checked = wanted.filter(
+    const announcements = users.map(({ id, factory: { addresses, event } }): Wanted => ({
+      id,
+      addresses,
+      children: null,
+      event,
+      announces: true,
+    }))
+    const checked = [...wanted, ...announcements].filter(
       (one) => one.event.topic0 !== null && (namesContracts(one) || !isTokenStandard(one.event)),
     )
     this.#wanted = Map.groupBy(checked, ({ event }) => event.topic0)
@@ -284,6 +314,8 @@ export class SignatureCheck {
       .filter(({ id }) => ids.has(id))
       .map(({ list, ...rest }) => ({
         ...rest,
+        // These logs may be from before the factory's `start`, or have other `args`, so they need not hide a contract.
+        announces: false,
         list: list ? { has: (value: string) => list.has(value, head + 1) } : null,
       }))
     const blocks = Map.groupBy(
@@ -314,6 +346,9 @@ export class SignatureCheck {
 }
 
 const checksFor = (wanted: ReadonlyArray<Wanted>): ReadonlyArray<TopicCheck> =>
-  Array.from(Map.groupBy(wanted, namesContracts).values(), (some) => new TopicCheck(some))
+  Array.from(
+    Map.groupBy(wanted, (one) => (one.announces ? "announcements" : namesContracts(one))).values(),
+    (some) => new TopicCheck(some),
+  )
 
 const NO_CHECKS: ReadonlyArray<TopicCheck> = []

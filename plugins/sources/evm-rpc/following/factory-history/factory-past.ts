@@ -1,9 +1,9 @@
 import { Clock, Effect, Result, type Scope } from "effect"
-import type { Anchor, Cursor, SourceBatch, SourceRefused } from "../../../../../core/plugin/index.ts"
+import type { Anchor, Cursor, Decoding, SourceRefused } from "../../../../../core/plugin/index.ts"
 import { compareCursors, minCursor, nextOf, startOf } from "../../../../../core/plugin/index.ts"
 import { waitAfter } from "../../../../shared/json-rpc/index.ts"
 import { NEAR_BATCH } from "../../config.ts"
-import { deepBatch, nearBatch } from "../../reading/batches.ts"
+import { deepBatch, nearBatch, type ReadBatch } from "../../reading/batches.ts"
 import { chainChanged } from "../../reading/block-reads.ts"
 import type { Chain } from "../../reading/chain.ts"
 import { RangesAhead } from "../../reading/ranges-ahead.ts"
@@ -11,6 +11,7 @@ import { announcedBy, reportUndecodableCreations } from "../../routing/creations
 import { Factories } from "../../routing/factories.ts"
 import { MAX_FILTER_ENTRIES } from "../../routing/log-filter.ts"
 import { Routing } from "../../routing/routing.ts"
+import { type FactoryUser, SignatureCheck } from "../../routing/signature-check.ts"
 import type { RpcFailure } from "../../rpc/errors.ts"
 import type { WatchedFactory } from "../../selectors/factory.ts"
 import { positionOf } from "../../wire/logs.ts"
@@ -28,7 +29,7 @@ interface Failure {
   readonly again: number
 }
 
-type Reach = Pick<Extent, "deepEnd" | "hashOf">
+type Reach = Pick<Extent, "deepEnd" | "hashOf" | "users" | "report">
 
 /**
  * Finds the contracts that factories created before the run's cursor, one piece at a time. A factory is done when its
@@ -160,7 +161,7 @@ export class FactoryPast {
   }
 }
 
-/** The bounds of a factory scan. */
+/** The bounds of a factory scan, and whom it tells of problems. */
 interface Extent {
   /** The first block. */
   readonly start: number
@@ -172,6 +173,9 @@ interface Extent {
   readonly blocks: number
   /** The hash that a block is known to have. */
   readonly hashOf: (block: number) => string | undefined
+  readonly users: ReadonlyArray<FactoryUser>
+  /** Takes the problem that an interest has with an announcement that does not decode. */
+  readonly report: (problem: Decoding) => Effect.Effect<void>
 }
 
 /**
@@ -197,8 +201,13 @@ const readPast = Effect.fnUntraced(function* (
   const from = Math.max(extent.start, (factories.of(group[0]!).scanned ?? -1) + 1)
   if (from > extent.end) return []
   const factoryAddresses = group.flatMap(({ addresses }) => addresses)
-  const take = (batch: SourceBatch) => {
+  const users = extent.users.filter(({ factory }) => byKey.has(factory.key))
+  const signatures = new SignatureCheck([], users, factories)
+  const take = Effect.fnUntraced(function* ({ batch, logs }: ReadBatch) {
     const { events, upTo } = batch
+    const { decoding = [] } = signatures.check(logs, routing.version)
+    // These blocks are not read again, so their problems must be stored before the scan's progress is.
+    for (const one of decoding) if (one.problem !== null) yield* extent.report(one)
     // A log whose arguments are indexed differently is not among the events. The batch has only counted it.
     let undecodable = batch.undecodable ?? 0
     for (const event of events) {
@@ -210,25 +219,25 @@ const readPast = Effect.fnUntraced(function* (
       }
     }
     for (const { children } of byKey.values()) factories.scannedTo(children, upTo.primary)
-    return reportUndecodableCreations(undecodable, factoryAddresses)
-  }
+    yield* reportUndecodableCreations(undecodable, factoryAddresses)
+  })
   if (from > extent.deepEnd) {
-    const { batch } = yield* readNear(
+    const near = yield* readNear(
       chain,
       routing,
       { from, to: Math.min(extent.end, from + NEAR_BATCH - 1) },
       extent.hashOf,
     )
-    yield* take(batch)
-    return batch.resume
+    yield* take(near)
+    return near.batch.resume
   }
   const to = Math.min(extent.end, extent.deepEnd, from + extent.blocks - 1)
   const ahead = new RangesAhead(chain, yield* Effect.scope)
   for (let at = from; at <= to;) {
     const read = yield* ahead.next({ from: at, to }, Effect.succeed(routing))
-    const { batch } = yield* deepBatch(chain, read, at, startOf(at), Infinity, [])
-    yield* take(batch)
-    at = batch.upTo.primary + 1
+    const deep = yield* deepBatch(chain, read, at, startOf(at), Infinity, [])
+    yield* take(deep)
+    at = deep.batch.upTo.primary + 1
   }
   return []
 }, Effect.scoped)

@@ -1,0 +1,118 @@
+import { assert, describe, it } from "@effect/vitest"
+import { Effect } from "effect"
+import { SimulatedChain } from "../../../../../../server/devnet/simulated/chain.ts"
+import { simulatedNode } from "../../../../../../server/devnet/simulated/node.ts"
+import type { LogSpec } from "../../../../../../server/devnet/simulated/view.ts"
+import { created, CREATED } from "../../../../../support/factory.ts"
+import { databaseFile } from "../../../../../support/runtime.ts"
+import { waitFor } from "../../../../../support/wait.ts"
+import { monitor, watch } from "../../reading/details/watch.ts"
+import { factory, moved, ofChildren } from "./children.ts"
+
+const MISPLACED = CREATED.replace("indexed fee", "fee")
+
+const truncated = { ...created(20), data: "0x" }
+const { topics, data } = created(20)
+const ofOtherForm = { ...created(20), topics: topics.slice(0, 2), data: topics[2]! + data.slice(2) }
+
+/** A monitor of each kind that can name a factory. */
+const monitorsOf = (event: string) => {
+  const from = { factory: { ...factory, event, start: 1 } }
+  return [
+    monitor("call", { kind: "call", function: "function f()", address: from }),
+    monitor("event", ofChildren(from.factory)),
+    monitor("state", { kind: "state", every: 1, each: from, reads: { coin: { balance: "$key" } } }),
+  ]
+}
+
+/** Runs monitors on a network whose first block is the chain's next. */
+const setUp = Effect.fnUntraced(function* (chain: SimulatedChain, event = CREATED) {
+  const config = { url: (yield* simulatedNode(chain)).url, start: chain.head.number + 1 }
+  const path = yield* databaseFile
+  return Effect.gen(function* () {
+    const running = yield* watch(config, monitorsOf(event), { path })
+    const read = (...logs: ReadonlyArray<LogSpec>) => running.reach(chain.mine(1, logs).head.number)
+    const errors = Effect.map(running.resources.monitors, (all) => all.map(({ error }) => error ?? ""))
+    yield* read()
+    return { ...running, read, errors }
+  })
+})
+
+const assertAllInclude = (errors: ReadonlyArray<string>, text: string) => {
+  assert.lengthOf(errors, 3)
+  for (const error of errors) assert.include(error, text)
+}
+
+describe("an announcement that does not decode", () => {
+  for (const [where, blocks] of [
+    ["near the head", 1],
+    ["far from the head", 200],
+  ] as const)
+    it.live(`is an error if it is in the factory's past, ${where}, until the selector is corrected`, () =>
+      Effect.gen(function* () {
+        const start = yield* setUp(new SimulatedChain().mine(1, [created(20)]).mine(blocks), MISPLACED)
+        assertAllInclude(yield* Effect.scoped(Effect.flatMap(start, ({ errors }) => errors)), CREATED)
+
+        const { resources, read, errors, events } = yield* start
+        assertAllInclude(yield* errors, CREATED)
+        for (const one of monitorsOf(CREATED)) yield* resources.putMonitor(one)
+        yield* waitFor("the errors end", Effect.andThen(Effect.suspend(read), errors), (all) => all.join("") === "")
+        yield* read(moved(20))
+        assert.lengthOf(events("event"), 1)
+      }),
+    )
+
+  for (const [what, log] of [
+    ["lacks its data", truncated],
+    ["has another form", ofOtherForm],
+  ] as const) {
+    it.live(`is an error if it ${what}, between valid ones of the past`, () =>
+      Effect.gen(function* () {
+        const start = yield* setUp(new SimulatedChain().mine(1, [created(21), log, created(22)]).mine(200))
+        const { errors } = yield* start
+        assertAllInclude(yield* errors, "the one in block 1 ")
+      }),
+    )
+
+    it.live(`is an error if it ${what} and follows a valid one, also after a restart and another valid one`, () =>
+      Effect.gen(function* () {
+        const start = yield* setUp(new SimulatedChain())
+        yield* Effect.scoped(
+          Effect.gen(function* () {
+            const { read, errors } = yield* start
+            yield* read(created(21))
+            yield* read(log)
+            assertAllInclude(yield* errors, "the one in block 3 ")
+            assert.notInclude((yield* errors).join(), "list both forms")
+          }),
+        )
+        const { read, errors, events } = yield* start
+        yield* read(created(22), moved(22))
+        assertAllInclude(yield* errors, "the one in block 3 ")
+        assert.lengthOf(events("event"), 1)
+      }),
+    )
+  }
+
+  it.live("is the reason why a trial of a monitor finds nothing", () =>
+    Effect.gen(function* () {
+      const chain = new SimulatedChain().mine(1, [created(20)]).mine(200)
+      const { resources, read } = yield* yield* setUp(chain)
+      yield* read(moved(20))
+      const tried = monitor("new", ofChildren({ event: MISPLACED, start: 1 }))
+      assert.include((yield* Effect.flip(resources.testMonitor(tried, chain.head.number))).message, CREATED)
+    }),
+  )
+
+  it.live("is no error if it is from before start, and nor is an announcement of the zero address", () =>
+    Effect.gen(function* () {
+      const start = yield* setUp(new SimulatedChain().mine(1, [ofOtherForm]).mine(1, [created(0), created(21)]))
+      const { resources, read } = yield* start
+      yield* resources.putMonitor(monitor("later", ofChildren({ start: 2 })))
+      const later = Effect.map(resources.monitors, (all) => all.find(({ id }) => id === "later")!)
+      const next = Effect.suspend(() => read(created(0)))
+      yield* waitFor("it has no error", Effect.andThen(next, later), ({ error }) => error === null)
+      assert.isNull((yield* Effect.andThen(next, later)).error)
+    }),
+  )
+})
