@@ -1,4 +1,3 @@
-import { isIP } from "node:net"
 import { errors } from "@nats-io/transport-node"
 import { Effect, FiberSet } from "effect"
 import { type Connection, countStored } from "../../shared/broker/connection.ts"
@@ -31,14 +30,15 @@ const connectionOf = (client: Client, server: Server, subject: string, store: St
   }
 }
 
-/** The other servers of a cluster. It advertises them by IP address, which their certificates rarely have. */
+/**
+ * The other servers of a cluster. Their certificates must have the name of the configured server, because the addresses
+ * arrive before TLS begins. Anyone on the way could otherwise name a host of their own, and get the login.
+ */
 const advertisedBy = (client: Client, server: Server): ReadonlyArray<Server> =>
   (client.protocol.info?.connect_urls ?? []).flatMap((text) => {
     const url = URL.parse(`nats://${text}`)
     if (url === null) return []
-    const address = addressOf(url, DEFAULT_PORT)
-    const certifiedAs = isIP(address.host) === 0 ? address.host : (server.certifiedAs ?? server.host)
-    return { ...server, ...address, certifiedAs }
+    return { ...server, ...addressOf(url, DEFAULT_PORT), certifiedAs: server.certifiedAs ?? server.host }
   })
 
 const secondIdWarning = (stream: string, subject: string): string =>

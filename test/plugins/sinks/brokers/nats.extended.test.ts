@@ -1,5 +1,5 @@
 import { once } from "node:events"
-import { type AddressInfo, createServer } from "node:net"
+import { type AddressInfo, connect, createServer } from "node:net"
 import { afterAll, assert, describe, it } from "@effect/vitest"
 import { credsAuthenticator, nkeys } from "@nats-io/transport-node"
 import { Effect, Exit, Scope } from "effect"
@@ -7,7 +7,7 @@ import { Deliveries, matchOf } from "../../../../core/plugin/conformance/deliver
 import { sinkConformance } from "../../../../core/plugin/index.ts"
 import nats from "../../../../plugins/sinks/nats/index.ts"
 import { startNats, SUBJECT } from "../../../support/brokers/nats.ts"
-import { makeCertificate } from "../../../support/destinations/email.ts"
+import { makeCertificate, makeCertificateFor } from "../../../support/destinations/email.ts"
 import { freePort } from "../../../support/free-port.ts"
 import { startHttpProxy } from "../../../support/http-proxy.ts"
 import { temporaryFolder, writeFiles } from "../../../support/process.ts"
@@ -33,6 +33,15 @@ const outcomeOf = (sink: Effect.Success<ReturnType<typeof makeSink>>, match = aM
 
 const tryWith = (config: object) => Effect.flatMap(makeSink(nats, config), outcomeOf)
 const checkWith = (config: object) => Effect.flatMap(makeSink(nats, config), ({ check }) => check!)
+
+/** The first message of a server, which it sends in clear text. */
+const greetingOf = (port: number) =>
+  Effect.promise(async () => {
+    const socket = connect(port, "127.0.0.1")
+    const [greeting] = await once(socket, "data")
+    socket.destroy()
+    return String(greeting)
+  })
 
 /** An operator with one account, as `nsc` makes them, and the credentials file of a user. */
 const makeOperator = () => {
@@ -261,6 +270,33 @@ describe("the nats sink", async () => {
     yield* first.kill
     yield* waitFor("it fails over", outcomeOf(both), (outcome) => outcome.includes("no stream"))
     assert.match(yield* outcomeOf(one), /^Transient: .*connection refused.*the egress policy does not allow 127.0.0.2/)
+  })
+
+  // The addresses arrive before TLS begins, so anyone on the way can replace them.
+  test("with TLS, fails over only to a server whose certificate has the configured name", function* () {
+    const [own, foreign] = [yield* makeCertificate, yield* makeCertificateFor("DNS:localhost")]
+    const ca = own.cert + foreign.cert
+    const startWith = Effect.fnUntraced(function* (certificate: typeof own, cluster: string) {
+      const folder = yield* temporaryFolder
+      yield* writeFiles(folder, certificate)
+      const tls = `tls { cert_file: "${folder}/cert", key_file: "${folder}/key", timeout: 20 }`
+      return yield* startNats({ stream: null, settings: `${tls}\n${cluster}` })
+    })
+    for (const [certificate, expected] of [
+      [own, /no stream/],
+      [foreign, /name that is on the/],
+    ] as const) {
+      const route = `127.0.0.1:${yield* Effect.promise(freePort)}`
+      const first = yield* startWith(own, `cluster { name: test, listen: "${route}" }`)
+      const cluster = `cluster { name: test, listen: "127.0.0.1:-1", routes: ["nats://${route}"] }`
+      yield* startWith(certificate, `client_advertise: localhost\n${cluster}`)
+      yield* waitFor("the first advertises the second", greetingOf(first.port), (text) => text.includes("localhost:"))
+      const sink = yield* makeSink(nats, { ...first.config, tls: { ca } })
+      assert.match(yield* outcomeOf(sink), /no stream/)
+      yield* first.kill
+      const isSettled = (outcome: string) => /no stream|name that is on the/.test(outcome)
+      assert.match(yield* waitFor("it has tried the other server", outcomeOf(sink), isSettled), expected)
+    }
   })
 
   test("fails over to a server that has joined the cluster after it connected", function* () {
