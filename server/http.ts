@@ -12,7 +12,7 @@ import type { Services } from "./graphql/services.ts"
 import { GRAPHQL_PATH } from "./graphql/yoga.ts"
 import { isLoopback } from "./http/guard.ts"
 import { makeHandlers } from "./http/handlers.ts"
-import { type GraphqlHandlers, mount, type MountOptions } from "./http/mount.ts"
+import { asksForWebSocket, type GraphqlHandlers, mount, type MountOptions } from "./http/mount.ts"
 import { originOf } from "./http/origin.ts"
 
 /** The server could not listen. `code` is that of the system, `TOKEN_REQUIRED` or `TOKEN_UNREADABLE`. */
@@ -181,7 +181,8 @@ const make = Effect.fnUntraced(function* (options: GraphqlServerOptions) {
     given === null || Redacted.isRedacted(given) ? given : yield* Effect.mapError(readTokenConfig(given), unreadable)
   const handlers = yield* makeHandlers({ ...options, token }, { _tag: "Standalone" })
   if (!handlers.hasToken && !isLoopback(host)) return yield* new ListenError({ host, port, code: "TOKEN_REQUIRED" })
-  const server = createServer(handlers.handle)
+  // An offer of HTTP/2, which Java's client adds to each request, is served as an ordinary request.
+  const server = createServer({ shouldUpgradeCallback: asksForWebSocket }, handlers.handle)
   server.on("upgrade", (request, socket, head) => {
     if (handlers.upgrade(request, socket, head)) return
     socket.on("error", () => socket.destroy())

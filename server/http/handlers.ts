@@ -29,6 +29,8 @@ type RoutedRequest = IncomingMessage & { readonly originalUrl?: string }
 
 const CLOSED: Refusal = { status: 503, code: "UNAVAILABLE", message: "The server is shutting down; try again." }
 
+const WRONG_METHOD: Refusal = { status: 405, code: "BAD_REQUEST", message: "Send operations with GET or POST." }
+
 /** Whether a response is an open event stream. Only those send their headers long before they end. */
 const isEventStream = (response: ServerResponse): boolean => response.headersSent && !response.writableEnded
 
@@ -53,6 +55,9 @@ export const makeHandlers = Effect.fnUntraced(function* (
 
   const operate = Effect.fnUntraced(function* (session: Session, request: IncomingMessage, response: ServerResponse) {
     const { caller, confirm, countSubscription, onRevoked } = session
+    // Yoga also takes the method QUERY, whose body would skip the checks below.
+    if (request.method !== "GET" && request.method !== "POST")
+      return sendRefusal(response.setHeader("allow", "GET, POST"), WRONG_METHOD)
     if (request.method === "POST" && !isJson(request.headers)) return sendRefusal(response, notJson)
     if (response.destroyed) return
     // A query or mutation that has begun may finish, but not one whose body is still to come.

@@ -96,25 +96,38 @@ const checkLinks = Effect.fnUntraced(function* (prefix: string) {
   )
 })
 
+export const asksForWebSocket = ({ headers }: IncomingMessage): boolean =>
+  headers.upgrade?.toLowerCase() === "websocket"
+
 /** Whether a request asks for a WebSocket, and Node has given up its socket for that. */
 export const isWebSocketUpgrade = (request: IncomingMessage & { readonly upgrade?: boolean }): boolean =>
-  request.upgrade === true && request.headers.upgrade?.toLowerCase() === "websocket"
+  request.upgrade === true && asksForWebSocket(request)
 
 /**
- * Gives an upgrade back to its server as an ordinary request. Node does that by itself only while nobody listens for
- * upgrades, so our listener would make the program's routes hang for clients that offer HTTP/2, as Java's does.
+ * Gives an upgrade back to its server as an ordinary request. Once a server has a listener for upgrades, Node passes it
+ * every offer, so ours would make the program's routes hang for clients that offer HTTP/2, as Java's does. The server's
+ * `shouldUpgradeCallback` would prevent that, but a listener learns its server only when the first offer has arrived.
  */
 const declineUpgrade = (server: Server, request: IncomingMessage, upgraded: Duplex): void => {
   const { socket } = request
   const response = new ServerResponse(request)
+  // While the body is unread, this is another stream than the socket. An unhandled error of it would end the process.
+  upgraded.on("error", () => socket.destroy())
+  try {
+    response.assignSocket(socket)
+  } catch {
+    // The request was pipelined behind one whose response still has the socket.
+    return void socket.destroy()
+  }
   // Node reads the body of such a request, but leaves its connection to the listener.
   response.shouldKeepAlive = false
-  response.assignSocket(socket)
   response.once("finish", () => socket.destroySoon())
   socket.on("drain", () => response.emit("drain"))
   socket.once("close", () => request.destroy())
-  // While the body is unread, this is another stream than the socket. An unhandled error of it would end the process.
-  upgraded.on("error", () => socket.destroy())
+  // Only a socket that is read notices that its client has left.
+  socket.once("end", () => socket.destroy())
+  if (upgraded === socket) socket.resume()
+  else request.once("end", () => upgraded.resume())
   if (request.headers.expect?.toLowerCase() === "100-continue") response.writeContinue()
   Object.assign(request, { upgrade: false })
   server.emit("request", request, response)

@@ -2,6 +2,7 @@ import { once } from "node:events"
 import { readFileSync } from "node:fs"
 import { createServer, request as httpRequest } from "node:http"
 import type { AddressInfo } from "node:net"
+import { text } from "node:stream/consumers"
 import { Effect, Layer, Logger, ManagedRuntime, Metric, Redacted } from "effect"
 import { afterEach, assert, beforeEach, describe, it, onTestFinished } from "vitest"
 import { getIntrospectionQuery } from "graphql"
@@ -642,6 +643,23 @@ describe("pages of other sites", () => {
     const response = await fetch(`${server.url}?query=${query}`)
     assert.strictEqual(response.status, 405)
     await assertSinkIsKept()
+  })
+})
+
+describe("the API's path", () => {
+  const body = JSON.stringify({ query: "{ __typename }" })
+  const headers = { "content-type": "application/json" }
+
+  it.each(["QUERY", "PUT", "DELETE"])("refuses the method %s", async (method) => {
+    const response = await fetch(server.url, { method, headers, body })
+    assert.strictEqual(response.status, 405)
+    assert.strictEqual(response.headers.get("allow"), "GET, POST")
+  })
+
+  it("answers a client that offers HTTP/2, as Java's does", async () => {
+    const offer = { ...headers, connection: "Upgrade", upgrade: "h2c" }
+    const [response] = await once(httpRequest(server.url, { method: "POST", headers: offer }).end(body), "response")
+    assert.strictEqual(await text(response), `{"data":{"__typename":"Query"}}`)
   })
 })
 

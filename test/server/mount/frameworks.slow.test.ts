@@ -1,5 +1,5 @@
 import { once } from "node:events"
-import { type OutgoingHttpHeaders, request } from "node:http"
+import { type IncomingMessage, type OutgoingHttpHeaders, request, type ServerResponse } from "node:http"
 import { connect } from "node:net"
 import { tmpdir } from "node:os"
 import { text } from "node:stream/consumers"
@@ -163,6 +163,41 @@ it("a client that resets such a request in the middle of its body does not end t
     client.resetAndDestroy()
   }
   assert.deepEqual(await post(api, QUERY), ANSWER)
+})
+
+/** Starts Express with a route /open that never ends, and connects to it. `opened` has that route's response. */
+const connectToOpenRoute = async () => {
+  const { promise: opened, resolve } = Promise.withResolvers<ServerResponse>()
+  const host = onExpressBehind((request: IncomingMessage, response: ServerResponse, next: () => void) => {
+    if (request.url !== "/open") return next()
+    request.resume()
+    response.write("open")
+    resolve(response)
+  })
+  const { api } = await serve(host, (await startScripted()).runtime)
+  const { hostname, port } = new URL(api)
+  return { api, opened, client: connect(Number(port), hostname).on("error", () => {}) }
+}
+
+const OFFER = "Host: localhost\r\nConnection: Upgrade\r\nUpgrade: h2c\r\n"
+
+it("such a request behind an unfinished response ends its connection, and not the program", async () => {
+  const { api, client } = await connectToOpenRoute()
+  client.write(`GET /open HTTP/1.1\r\nHost: localhost\r\n\r\nGET /own HTTP/1.1\r\n${OFFER}\r\n`)
+  await new Promise((resolve) => client.resume().once("close", resolve))
+  assert.deepEqual(await post(api, QUERY), ANSWER)
+})
+
+it.each([
+  ["without a body", `GET /open HTTP/1.1\r\n${OFFER}\r\n`, ""],
+  ["with a body", `POST /open HTTP/1.1\r\n${OFFER}Content-Length: 2\r\n\r\n{`, "}"],
+])("the response to such a request %s closes when its client leaves", async (_, start, rest) => {
+  const { opened, client } = await connectToOpenRoute()
+  client.resume().write(start)
+  const response = await opened
+  client.end(rest)
+  await once(response, "close", { signal: AbortSignal.timeout(10000) })
+  assert.isFalse(response.writableEnded)
 })
 
 it("the commands work against the path", { timeout: PATIENCE_MS }, async () => {
