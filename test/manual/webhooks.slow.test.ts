@@ -16,6 +16,8 @@ it.live(
       const ledger = yield* startLedger
       const server = yield* serve()
 
+      yield* run("npx blockwatcher test-sink ledger")
+
       yield* deposit(ALICE, 400n, 100)
       yield* untilShown(ledger, shown("in block 100"))
       assert.notMatch(logOf(server), /WARN|ERROR/)
