@@ -91,7 +91,8 @@ function* describeActions({ takenOver, losesRecords }: Restored): Iterable<strin
   yield '  Deliveries to actions that could repeat a provider call, such as a payout, are parked with the code "restored" until you retry or cancel them.'
   if (takenOver === null) {
     yield "  Events that your program emitted after the backup are gone, unless they are in an event store of its own."
-    yield "  If its tables went back too, enter again the withdrawals that your provider has paid since, or the balances are too high."
+    yield "  If its tables went back too, they lack the withdrawals that your provider has paid since, so the balances are too high."
+    yield "  Debit those directly in your tables. Do not emit them again, even with the same key, or they can be paid twice."
   }
   if (losesRecords)
     yield '  Your tables may have later credits. So without an event store of your own, all earlier deliveries to actions are parked with the code "records_lost".'
