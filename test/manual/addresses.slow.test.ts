@@ -60,8 +60,8 @@ it.live("each asset has its own minimum, and a reorg loses a deposit of a token 
     const { chain, edit, run, start, waitForDeposits } = yield* makeDepositService()
     edit("credit.ts", "tokens: [USDC],", fragment("predicate:"))
     edit("credit.ts", "coin: false,", "")
-    edit("credit.ts", "to, asset, amount, event", 'to, asset ?? "ETH", amount, event')
-    edit("credit.ts", "[customer, asset,", '[customer, asset ?? "ETH",')
+    edit("credit.ts", "to, asset, amount, event", 'to, asset ?? "native", amount, event')
+    edit("credit.ts", "[customer, asset,", '[customer, asset ?? "native",')
     const first = yield* start
 
     yield* chain.pay(ALICE, usdc(1) - 1n)
