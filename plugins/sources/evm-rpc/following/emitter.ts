@@ -10,6 +10,7 @@ import { nearBlocks } from "../config.ts"
 import type { BatchDeferrals } from "../reading/batch-deferrals.ts"
 import type { ReadBatch } from "../reading/batches.ts"
 import type { Reading } from "../reading/chain.ts"
+import type { Routing } from "../routing/routing.ts"
 import type { Header } from "../wire/header.ts"
 import type { FollowerParts } from "./parts.ts"
 
@@ -111,16 +112,30 @@ export const makeEmitter = (parts: FollowerParts) => {
     if (awaited.some((id) => routing.interests.has(id) && !pending.has(id))) yield* emitRecords([])
   })
 
-  const hashOf = (block: number) => known.hashOf(block)
+  /** The factories and subjects of which a past announcement did not decode. */
+  const undecodedPast = new Set<string>()
+
+  /**
+   * Tells a factory's monitors whether its past announcements decode. One that does is reported only to clear a problem,
+   * because the runtime would take it for a proof, and only warn if the factory changed its event later.
+   */
+  const reportPastDecoding = Effect.fnUntraced(function* (decoding: Decoding, routing: Routing, head: number) {
+    const { interest: factoryKey, ...found } = decoding
+    const key = `${factoryKey} ${found.subject}`
+    if (found.problem !== null) undecodedPast.add(key)
+    if (!undecodedPast.has(key)) return
+    for (const { id } of routing.factories.filter(({ factory }) => factory.key === factoryKey)) {
+      const interest = routing.interests.get(id)!
+      yield* run.report?.({ ...found, interest, level: "error", decodedAt: head }) ?? Effect.void
+    }
+  })
 
   /** Scans a piece of the factories' past, and emits the children in it. Returns whether it has read any blocks. */
   const emitFactoryPast = Effect.fnUntraced(function* (latest: Header, isBeforeStart: boolean) {
     const deepEnd = latest.number - nearBlocks(config)
     const before = yield* currentRouting
-    const report = ({ interest, ...found }: Decoding) =>
-      run.report?.({ ...found, interest: before.interests.get(interest)!, level: "error", decodedAt: latest.number }) ??
-      Effect.void
-    const read = yield* past.read(cursor, { deepEnd, hashOf, users: before.factories, report })
+    const report = (decoding: Decoding) => reportPastDecoding(decoding, before, latest.number)
+    const read = yield* past.read(cursor, { deepEnd, hashOf: (block) => known.hashOf(block), report })
     for (const id of before.pending.keys()) {
       const finding = { subject: "factory", level: "error", problem: past.failure } as const
       yield* run.report?.({ interest: before.interests.get(id)!, ...finding }) ?? Effect.void

@@ -2,7 +2,6 @@ import { Effect, type Scope, Stream } from "effect"
 import type {
   Anchor,
   Cursor,
-  Decoding,
   InterestSet,
   SourceBatch,
   SourceError,
@@ -73,8 +72,6 @@ const scanOnce = (
    */
   const ofChain = new Map<string, string>()
   const ofWeb = new Map<string, string>()
-  /** The announcements before the range that do not decode. Each batch repeats them, since it may lack those contracts. */
-  const ofPast = new Map<string, Decoding>()
 
   /**
    * Adds the samples and caveats to a batch. As in a run, a monitor takes effect with its first sample, wherever the
@@ -87,12 +84,7 @@ const scanOnce = (
     const blocks = { from: nextOf(after), to: batch.upTo.primary }
     for (const [id, text] of yield* webCaveats(chain, read.routing, blocks)) ofWeb.set(id, text)
     for (const [id, text] of ofWeb) caveats.set(id, [ofChain.get(id) ?? [], text].flat().join("; "))
-    return {
-      ...batch,
-      pending: sampler.withPending(read.routing.pending),
-      ...(caveats.size > 0 && { caveats }),
-      ...(ofPast.size > 0 && { decoding: [...ofPast.values(), ...(batch.decoding ?? [])] }),
-    }
+    return { ...batch, pending: sampler.withPending(read.routing.pending), ...(caveats.size > 0 && { caveats }) }
   })
 
   /** Blocks that a reorg may replace are yielded together, once all are known to be on one fork. */
@@ -129,11 +121,9 @@ const scanOnce = (
       )
     })
 
-  const report = (one: Decoding) => Effect.sync(() => void ofPast.set(`${one.interest} ${one.subject}`, one))
-
   /** Finds the children that factories created before the range. */
   const readPast = Effect.fnUntraced(function* (deepEnd: number) {
-    const { factories: users } = yield* routing
+    yield* routing
     const before = startOf(range.from)
     const begin = readStart(config.start)
     const first = range.start ?? (begin._tag === "Block" ? startOf(begin.number) : before)
@@ -143,7 +133,7 @@ const scanOnce = (
       // The run is searching for it, and its blocks are read again afterwards.
       if (range.records !== undefined && factory.list !== null) continue
       while (!factories.of(factory).followed)
-        yield* past.readOf(factory, before, { deepEnd, hashOf: () => undefined, users, report }).pipe(
+        yield* past.readOf(factory, before, { deepEnd, hashOf: () => undefined }).pipe(
           Effect.retry({
             times: ATTEMPTS - 1,
             while: ({ _tag }) => _tag === "RpcFailure",

@@ -10,9 +10,6 @@
  * For example, a selector has `Deposit(address user, uint256 amount)`, which means 1 topic and 64 bytes of data. The
  * contract indexes `user`, so its logs have 2 topics and 32 bytes. They are counted as undecodable, and the monitor's
  * problem suggests `event Deposit(address indexed user, uint256 amount)`.
- *
- * A factory's announcements are all checked, and one that decodes does not clear the problem of another, whose contract
- * stays unwatched.
  */
 import { counted, type Decoding, type ListView, type SourceBatch } from "../../../../core/plugin/index.ts"
 import { evmAddress } from "../../../shared/evm-address.ts"
@@ -68,11 +65,7 @@ const fittingSignatures = ({ name, signature, parameters: given }: WatchedEvent,
     .map((parameters) => `event ${name}${format(parameters)}`)
     .toArray()
 
-interface Wanted extends Omit<ListedEvent, "shape"> {
-  readonly list?: Pick<ListView, "has"> | null
-  /** Set if the event is a factory's, so that each log that does not decode may leave a contract unwatched. */
-  readonly announces?: boolean
-}
+type Wanted = Omit<ListedEvent, "shape"> & { readonly list?: Pick<ListView, "has"> | null }
 
 /** A factory, and an interest that watches its children. */
 export interface FactoryUser {
@@ -97,20 +90,20 @@ export const isTokenStandard = ({ signature, parameters }: WatchedEvent): boolea
 
 /**
  * The advice on how to watch both an event and the other form that this log has. One selector can tell its forms apart
- * only by their count of topics, and a factory has one form.
+ * only by their count of topics.
  */
-const wayToWatchBoth = (event: WatchedEvent, log: Log, announces: boolean): string =>
-  announces || event.topics === log.topics.length ? "use a monitor for each form" : "list both forms"
+const wayToWatchBoth = (event: WatchedEvent, log: Log): string =>
+  event.topics === log.topics.length ? "use a monitor for each form" : "list both forms"
 
 const describeMismatch = (event: WatchedEvent, log: Log): string =>
   `logs of ${event.signature} from ${evmAddress.format(log.address)} do not decode as the selector describes them: the one in block ${log.block} ` +
   `has ${counted(log.topics.length - 1, "indexed argument")} and ${(log.data.length - 2) / 2} bytes of data`
 
-const describe = (event: WatchedEvent, log: Log, fitting: ReadonlyArray<string>, announces: boolean): string =>
+const describe = (event: WatchedEvent, log: Log, fitting: ReadonlyArray<string>): string =>
   `${describeMismatch(event, log)}. ` +
   (fitting.length === 0
     ? "No placement of 'indexed' fits it; check the address and the contract's ABI"
-    : `Put 'indexed' where the contract has it, or ${wayToWatchBoth(event, log, announces)}. Signatures that would fit: ${fitting.join(" or ")}`)
+    : `Put 'indexed' where the contract has it, or ${wayToWatchBoth(event, log)}. Signatures that would fit: ${fitting.join(" or ")}`)
 
 /** Collects, for one batch, which interests can decode their logs and how many logs did not decode. */
 class DecodingResults {
@@ -131,14 +124,12 @@ export class Form {
   readonly event: WatchedEvent
   readonly #shape: LogShape
   readonly #fits: Fits
-  readonly #announces: boolean
   /** The last search for other signatures, which costs far more than decoding. */
   #last = { size: "", fitting: [] as ReadonlyArray<string> }
 
-  constructor(event: WatchedEvent, shape: LogShape, announces = false) {
+  constructor(event: WatchedEvent, shape: LogShape) {
     this.event = event
     this.#shape = shape
-    this.#announces = announces
     this.#fits = compileFit(event.parameters)
   }
 
@@ -150,7 +141,7 @@ export class Form {
     const size = `${log.topics.length} ${log.data.length}`
     if (this.#last.size !== size) this.#last = { size, fitting: fittingSignatures(this.event, log) }
     const { fitting } = this.#last
-    return isRead && fitting.length === 0 ? null : describe(this.event, log, fitting, this.#announces)
+    return isRead && fitting.length === 0 ? null : describe(this.event, log, fitting)
   }
 }
 
@@ -160,15 +151,12 @@ export class Form {
  */
 const KEPT_PROOFS = 20_000
 
-const UNWATCHED = "contracts of the factory may be unwatched, because"
-
 /**
- * Checks that the logs with one first topic decode: as announcements of factories, for the interests that name their
- * contracts, or for those that watch all. The first two are judged per address.
+ * Checks that the logs with one first topic decode, either for the interests that name their contracts or for those
+ * that watch all. The former are judged per address.
  */
 class TopicCheck {
   readonly isPerAddress: boolean
-  readonly #announces: boolean
   readonly #lists: ReadonlyMap<string, Wanted["list"]>
   readonly #bucket: Bucket
   readonly #forms = new Map<LogShape, Form>()
@@ -181,11 +169,9 @@ class TopicCheck {
     const shapeOf = makeShapes()
     const listed = wanted.map((one) => ({ ...one, shape: shapeOf(one.event) }))
     this.isPerAddress = namesContracts(wanted[0]!)
-    this.#announces = wanted[0]!.announces === true
     this.#lists = new Map(wanted.map(({ id, list }) => [id, list]))
     this.#bucket = new Bucket(listed, AFTER_ALL_TOPICS)
-    for (const { shape, event } of listed)
-      if (!this.#forms.has(shape)) this.#forms.set(shape, new Form(event, shape, this.#announces))
+    for (const { shape, event } of listed) if (!this.#forms.has(shape)) this.#forms.set(shape, new Form(event, shape))
   }
 
   beginBatch(hasOtherLists: boolean): void {
@@ -205,17 +191,11 @@ class TopicCheck {
     if (verdicts.size === 0) return false
     const failed: Array<Form> = []
     for (const [interest, { form, problem }] of verdicts) {
-      const subject = `${form.event.signature} ${address}`
-      const ifDerived = problem && describeMismatch(form.event, log)
-      // It gets a subject of its own, which no log that decodes will clear.
-      if (this.#announces && problem !== null)
-        results.add(interest, `announcement ${subject}`, `${UNWATCHED} ${problem}`, `${UNWATCHED} ${ifDerived}`)
-      else results.add(interest, subject, problem, ifDerived)
+      results.add(interest, `${form.event.signature} ${address}`, problem, problem && describeMismatch(form.event, log))
       if (problem !== null) failed.push(form)
     }
     const missed = failed.filter(({ event }) => event.topics !== log.topics.length)
     if (failed.length === 0) {
-      if (this.#announces) return false
       if (proofs.size >= KEPT_PROOFS) proofs.clear()
       proofs.set(address, { block: log.block, index: log.index })
     } else if (missed.length === failed.length) this.#missed.add(`${log.topics.length} ${address}`)
@@ -263,12 +243,11 @@ export class SignatureCheck {
       const list = listOfField(watched, "address")
       return watched.events.map((event) => ({ id, addresses, children, event, list }))
     })
-    const announcements = users.map(({ id, factory: { addresses, event } }): Wanted => ({
+    const announcements = users.map(({ id, factory: { addresses, event } }) => ({
       id,
       addresses,
       children: null,
       event,
-      announces: true,
     }))
     const checked = [...wanted, ...announcements].filter(
       (one) => one.event.topic0 !== null && (namesContracts(one) || !isTokenStandard(one.event)),
@@ -314,8 +293,6 @@ export class SignatureCheck {
       .filter(({ id }) => ids.has(id))
       .map(({ list, ...rest }) => ({
         ...rest,
-        // These logs may be from before the factory's `start`, or have other `args`, so they need not hide a contract.
-        announces: false,
         list: list ? { has: (value: string) => list.has(value, head + 1) } : null,
       }))
     const blocks = Map.groupBy(
@@ -346,9 +323,6 @@ export class SignatureCheck {
 }
 
 const checksFor = (wanted: ReadonlyArray<Wanted>): ReadonlyArray<TopicCheck> =>
-  Array.from(
-    Map.groupBy(wanted, (one) => (one.announces ? "announcements" : namesContracts(one))).values(),
-    (some) => new TopicCheck(some),
-  )
+  Array.from(Map.groupBy(wanted, namesContracts).values(), (some) => new TopicCheck(some))
 
 const NO_CHECKS: ReadonlyArray<TopicCheck> = []

@@ -1,9 +1,9 @@
 import { Clock, Effect, Result, type Scope } from "effect"
-import type { Anchor, Cursor, Decoding, SourceRefused } from "../../../../../core/plugin/index.ts"
+import type { Anchor, Cursor, Decoding, SourceBatch, SourceRefused } from "../../../../../core/plugin/index.ts"
 import { compareCursors, minCursor, nextOf, startOf } from "../../../../../core/plugin/index.ts"
 import { waitAfter } from "../../../../shared/json-rpc/index.ts"
 import { NEAR_BATCH } from "../../config.ts"
-import { deepBatch, nearBatch, type ReadBatch } from "../../reading/batches.ts"
+import { deepBatch, nearBatch } from "../../reading/batches.ts"
 import { chainChanged } from "../../reading/block-reads.ts"
 import type { Chain } from "../../reading/chain.ts"
 import { RangesAhead } from "../../reading/ranges-ahead.ts"
@@ -11,7 +11,6 @@ import { announcedBy, reportUndecodableCreations } from "../../routing/creations
 import { Factories } from "../../routing/factories.ts"
 import { MAX_FILTER_ENTRIES } from "../../routing/log-filter.ts"
 import { Routing } from "../../routing/routing.ts"
-import { type FactoryUser, SignatureCheck } from "../../routing/signature-check.ts"
 import type { RpcFailure } from "../../rpc/errors.ts"
 import type { WatchedFactory } from "../../selectors/factory.ts"
 import { positionOf } from "../../wire/logs.ts"
@@ -29,7 +28,7 @@ interface Failure {
   readonly again: number
 }
 
-type Reach = Pick<Extent, "deepEnd" | "hashOf" | "users" | "report">
+type Reach = Pick<Extent, "deepEnd" | "hashOf" | "report">
 
 /**
  * Finds the contracts that factories created before the run's cursor, one piece at a time. A factory is done when its
@@ -173,9 +172,8 @@ interface Extent {
   readonly blocks: number
   /** The hash that a block is known to have. */
   readonly hashOf: (block: number) => string | undefined
-  readonly users: ReadonlyArray<FactoryUser>
-  /** Takes the problem that an interest has with an announcement that does not decode. */
-  readonly report: (problem: Decoding) => Effect.Effect<void>
+  /** Takes whether the announcements of a factory decode. Its `interest` is the factory's key. */
+  readonly report?: (decoding: Decoding) => Effect.Effect<void>
 }
 
 /**
@@ -201,13 +199,10 @@ const readPast = Effect.fnUntraced(function* (
   const from = Math.max(extent.start, (factories.of(group[0]!).scanned ?? -1) + 1)
   if (from > extent.end) return []
   const factoryAddresses = group.flatMap(({ addresses }) => addresses)
-  const users = extent.users.filter(({ factory }) => byKey.has(factory.key))
-  const signatures = new SignatureCheck([], users, factories)
-  const take = Effect.fnUntraced(function* ({ batch, logs }: ReadBatch) {
-    const { events, upTo } = batch
-    const { decoding = [] } = signatures.check(logs, routing.version)
+  const take = Effect.fnUntraced(function* (batch: SourceBatch) {
+    const { events, upTo, decoding = [] } = batch
     // These blocks are not read again, so their problems must be stored before the scan's progress is.
-    for (const one of decoding) if (one.problem !== null) yield* extent.report(one)
+    if (extent.report !== undefined) yield* Effect.forEach(decoding, extent.report)
     // A log whose arguments are indexed differently is not among the events. The batch has only counted it.
     let undecodable = batch.undecodable ?? 0
     for (const event of events) {
@@ -222,22 +217,22 @@ const readPast = Effect.fnUntraced(function* (
     yield* reportUndecodableCreations(undecodable, factoryAddresses)
   })
   if (from > extent.deepEnd) {
-    const near = yield* readNear(
+    const { batch } = yield* readNear(
       chain,
       routing,
       { from, to: Math.min(extent.end, from + NEAR_BATCH - 1) },
       extent.hashOf,
     )
-    yield* take(near)
-    return near.batch.resume
+    yield* take(batch)
+    return batch.resume
   }
   const to = Math.min(extent.end, extent.deepEnd, from + extent.blocks - 1)
   const ahead = new RangesAhead(chain, yield* Effect.scope)
   for (let at = from; at <= to;) {
     const read = yield* ahead.next({ from: at, to }, Effect.succeed(routing))
-    const deep = yield* deepBatch(chain, read, at, startOf(at), Infinity, [])
-    yield* take(deep)
-    at = deep.batch.upTo.primary + 1
+    const { batch } = yield* deepBatch(chain, read, at, startOf(at), Infinity, [])
+    yield* take(batch)
+    at = batch.upTo.primary + 1
   }
   return []
 }, Effect.scoped)

@@ -11,7 +11,6 @@ import { factory, moved, ofChildren } from "./children.ts"
 
 const MISPLACED = CREATED.replace("indexed fee", "fee")
 
-const truncated = { ...created(20), data: "0x" }
 const { topics, data } = created(20)
 const ofOtherForm = { ...created(20), topics: topics.slice(0, 2), data: topics[2]! + data.slice(2) }
 
@@ -62,45 +61,21 @@ describe("an announcement that does not decode", () => {
       }),
     )
 
-  for (const [what, log] of [
-    ["lacks its data", truncated],
-    ["has another form", ofOtherForm],
-  ] as const) {
-    it.live(`is an error if it ${what}, between valid ones of the past`, () =>
-      Effect.gen(function* () {
-        const start = yield* setUp(new SimulatedChain().mine(1, [created(21), log, created(22)]).mine(200))
-        const { errors } = yield* start
-        assertAllInclude(yield* errors, "the one in block 1 ")
-      }),
-    )
-
-    it.live(`is an error if it ${what} and follows a valid one, also after a restart and another valid one`, () =>
-      Effect.gen(function* () {
-        const start = yield* setUp(new SimulatedChain())
-        yield* Effect.scoped(
-          Effect.gen(function* () {
-            const { read, errors } = yield* start
-            yield* read(created(21))
-            yield* read(log)
-            assertAllInclude(yield* errors, "the one in block 3 ")
-            assert.notInclude((yield* errors).join(), "list both forms")
-          }),
-        )
-        const { read, errors, events } = yield* start
-        yield* read(created(22), moved(22))
-        assertAllInclude(yield* errors, "the one in block 3 ")
-        assert.lengthOf(events("event"), 1)
-      }),
-    )
-  }
-
-  it.live("is the reason why a trial of a monitor finds nothing", () =>
+  it.live("is an error if it follows a valid past, until the next announcement decodes", () =>
     Effect.gen(function* () {
-      const chain = new SimulatedChain().mine(1, [created(20)]).mine(200)
-      const { resources, read } = yield* yield* setUp(chain)
-      yield* read(moved(20))
-      const tried = monitor("new", ofChildren({ event: MISPLACED, start: 1 }))
-      assert.include((yield* Effect.flip(resources.testMonitor(tried, chain.head.number))).message, CREATED)
+      const { read, errors } = yield* yield* setUp(new SimulatedChain().mine(1, [created(21)]).mine(200))
+      yield* read(ofOtherForm)
+      assertAllInclude(yield* errors, "do not decode")
+      yield* read(created(22))
+      assert.deepStrictEqual(yield* errors, ["", "", ""])
+    }),
+  )
+
+  it.live("is no error for a factory that has since announced in the selector's form", () =>
+    Effect.gen(function* () {
+      const start = yield* setUp(new SimulatedChain().mine(1, [ofOtherForm, created(21)]).mine(200))
+      const { errors } = yield* start
+      assert.deepStrictEqual(yield* errors, ["", "", ""])
     }),
   )
 
