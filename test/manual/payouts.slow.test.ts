@@ -56,7 +56,7 @@ describe(PAGE, () => {
       assertShows(second.output.stdout, shown("retrying 1 delivery"))
       assertShows(bank.output.stdout, shown("already paid"))
       assert.lengthOf(bank.output.stdout.match(/^paid/gm)!, 1)
-      assert.include(yield* run("curl -sX POST http://127.0.0.1:3000/alice/1/5"), "EmitRefused")
+      assert.match(yield* run("curl -isX POST http://127.0.0.1:3000/alice/1/5"), /409 Conflict[^]*EmitRefused/)
       assert.include(yield* run("curl -sX POST http://127.0.0.1:3000/alice/3/-5"), "InvalidPayload")
       assert.strictEqual(yield* second.stop, 0)
     }),
