@@ -2,6 +2,7 @@ import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { freePort } from "../support/free-port.ts"
 import { newDatabase } from "../support/shared-postgres.ts"
+import { hasTodaysPrograms } from "../support/user-files.ts"
 import { wait, waitFor } from "../support/wait.ts"
 import { assertShows, makeProject, type Replacement } from "./guide.ts"
 import { pageBlocks } from "./support/page-blocks.ts"
@@ -56,7 +57,9 @@ describe(PAGE, () => {
       assertShows(second.output.stdout, shown("retrying 1 delivery"))
       assertShows(bank.output.stdout, shown("already paid"))
       assert.lengthOf(bank.output.stdout.match(/^paid/gm)!, 1)
-      assert.match(yield* run("curl -isX POST http://127.0.0.1:3000/alice/1/5"), /409 Conflict[^]*EmitRefused/)
+      const reused = yield* run("curl -isX POST http://127.0.0.1:3000/alice/1/5")
+      assert.include(reused, "EmitRefused")
+      if (hasTodaysPrograms) assert.include(reused, "409 Conflict")
       assert.include(yield* run("curl -sX POST http://127.0.0.1:3000/alice/3/-5"), "InvalidPayload")
       assert.strictEqual(yield* second.stop, 0)
     }),

@@ -9,6 +9,9 @@ import { filesOf } from "./code-blocks.ts"
 
 const release = new URL(import.meta.url).searchParams.get("release") as Release | null
 
+/** Whether the test runs today's programs, and not the copies of a release. */
+export const hasTodaysPrograms = release === null
+
 /** The guides that import the files of an earlier guide. */
 export const CONTINUED: Readonly<Record<string, string>> = {
   "docs/guides/addresses.md": "docs/guides/deposits.md",
