@@ -80,6 +80,7 @@ function* describeLostChanges({ time, forgotten, uses }: Restored): Iterable<str
       time === null ? "an earlier time as `since`" : `\`since: "${new Date(Date.parse(time) - 60_000).toISOString()}"\``
     yield `  Addresses that were added later are no longer watched. Add them with changeList, and pass ${since} to find their past payments.`
     yield "  If a monitor leaves out transfers from listed addresses, as evmDeposits does, list the newer ones before you start, or their transfers are credited."
+    yield "  Addresses that were removed later count again until you remove them again, so check what they have received since their first removal."
   }
   yield "  If you rewound a network after the backup, repeat that rewind, or receivers may lack the matches that it retracted."
   if (forgotten.length === 0) yield REWIND_REPEATS
@@ -91,8 +92,8 @@ function* describeActions({ takenOver, losesRecords }: Restored): Iterable<strin
   yield '  Deliveries to actions that could repeat a provider call, such as a payout, are parked with the code "restored" until you retry or cancel them.'
   if (takenOver === null) {
     yield "  Events that your program emitted after the backup are gone, unless they are in an event store of its own."
-    yield "  If its tables went back too, they lack the withdrawals that your provider has paid since, so the balances are too high."
-    yield "  Debit those directly in your tables. Do not emit them again, even with the same key, or they can be paid twice."
+    yield "  If its tables went back too, they may lack withdrawals that your provider has paid since. Let the waiting actions run first, since they"
+    yield "  may debit some. Then debit the rest directly in your tables. Do not emit them again, even with the same key, or they can be paid twice."
   }
   if (losesRecords)
     yield '  Your tables may have later credits. So without an event store of your own, all earlier deliveries to actions are parked with the code "records_lost".'
