@@ -92,8 +92,9 @@ function* describeActions({ takenOver, losesRecords }: Restored): Iterable<strin
   yield '  Deliveries to actions that could repeat a provider call, such as a payout, are parked with the code "restored" until you retry or cancel them.'
   if (takenOver === null) {
     yield "  Events that your program emitted after the backup are gone, unless they are in an event store of its own."
-    yield "  If its tables went back too, they may lack withdrawals that your provider has paid since. Let the waiting actions run first, since they"
-    yield "  may debit some. Then debit the rest directly in your tables. Do not emit them again, even with the same key, or they can be paid twice."
+    yield "  If its tables went back too, let the waiting actions run, and cancel every parked payout, because an action may now decide differently."
+    yield "  Then correct your tables directly, so that each withdrawal is debited once if your provider has paid it, and otherwise not at all."
+    yield "  Do not emit a paid withdrawal again, even with the same key, or it can be paid twice."
   }
   if (losesRecords)
     yield '  Your tables may have later credits. So without an event store of your own, all earlier deliveries to actions are parked with the code "records_lost".'
