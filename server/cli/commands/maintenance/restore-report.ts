@@ -93,7 +93,7 @@ function* describeActions({ takenOver, losesRecords }: Restored): Iterable<strin
   if (takenOver === null) {
     yield "  Events that your program emitted after the backup are gone, unless they are in an event store of its own."
     yield "  If its tables went back too, let the waiting actions run, and cancel every parked payout, because an action may now decide differently."
-    yield "  Then correct your tables directly, so that each withdrawal is debited once if your provider has paid it, and otherwise not at all."
+    yield "  Then correct your tables directly, so that the withdrawals which your provider has paid are debited once, and the others not at all."
     yield "  Do not emit a paid withdrawal again, even with the same key, or it can be paid twice."
   }
   if (losesRecords)
