@@ -118,7 +118,10 @@ const reasonOf = (code: RepeatCode, job: Job, action: Action): string => {
     case "returned":
       return `its payment has returned after a reorg or rewind, and a retry runs it as a new event. ${question} ${many}`
     case "restored":
-      return `it may have run before a restore or repair. If it pays out and your own tables were restored too, always cancel it, because they may lack its refund and later withdrawals. ${question} ${many}`
+      return (
+        "it may have run before a restore or repair. If it pays out and your own tables were restored too, always cancel it, " +
+        `because they may lack its refund and later withdrawals. In any other case, decide as follows. ${question} ${many}`
+      )
     case "records_lost": {
       const skip = action.standing
         ? `\`blockwatcher actions repair ${action.name} ${claimed.matchId} --by-hand\``
