@@ -90,10 +90,12 @@ export const isTokenStandard = ({ signature, parameters }: WatchedEvent): boolea
 
 /**
  * The advice on how to watch both an event and the other form that this log has. One selector can tell its forms apart
- * only by their count of topics.
+ * only by their count of topics, and a factory has one form.
  */
 const wayToWatchBoth = (event: WatchedEvent, log: Log): string =>
-  event.topics === log.topics.length ? "use a monitor for each form" : "list both forms"
+  event.topics === log.topics.length
+    ? "use a monitor for each form"
+    : "list both forms (a factory needs a monitor for each)"
 
 const describeMismatch = (event: WatchedEvent, log: Log): string =>
   `logs of ${event.signature} from ${evmAddress.format(log.address)} do not decode as the selector describes them: the one in block ${log.block} ` +
