@@ -134,7 +134,7 @@ const reasonOf = (code: RepeatCode, job: Job, action: Action): string => {
         "a restore has lost the records of runs, and your tables may still have what this delivery writes. " +
         "Look in them for the payment or request in its payload, which `blockwatcher actions list --state parked` shows. " +
         (makesChangingCalls(action) ? `${askProvider(job, action)} ` : "") +
-        `If it was ${makesChangingCalls(action) ? "booked or paid" : "booked"}, run ${skip}, and finish yourself what it has left open, such as a payout. ` +
+        `If it was ${makesChangingCalls(action) ? "booked, paid or refunded" : "booked"}, run ${skip}, and finish yourself what it has left open, such as a payout. ` +
         `Otherwise, or if the action skips what it has already written, run ${retry}. ${ifOvertaken}${many}`
       )
     }
