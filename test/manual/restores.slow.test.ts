@@ -4,7 +4,7 @@ import { Effect } from "effect"
 import { printed } from "../support/code-blocks.ts"
 import { postgresTool } from "../support/programs.ts"
 import { wait } from "../support/wait.ts"
-import { ALICE, BOB } from "./support/addresses.ts"
+import { ALICE, BOB, USDC } from "./support/addresses.ts"
 import { makeDepositService, usdc } from "./support/deposit-service.ts"
 import { pageBlocks } from "./support/page-blocks.ts"
 import { makePayoutService } from "./support/payout-service.ts"
@@ -30,9 +30,9 @@ const makeServiceThatRetires = Effect.gen(function* () {
   return service
 })
 
-it.live("a deposit that a reorg moves past its address's removal is reported, and credited once by the repair", () =>
+it.live("a deposit that a reorg moves past its address's removal is reported, and can be credited by hand", () =>
   Effect.gen(function* () {
-    const { chain, run, start, waitForDeposits, waitUntilRead } = yield* makeServiceThatRetires
+    const { chain, query, run, start, waitForDeposits, waitUntilRead } = yield* makeServiceThatRetires
     const service = yield* start
     yield* waitUntilRead(187)
     yield* chain.pay(BOB, usdc(75))
@@ -44,14 +44,16 @@ it.live("a deposit that a reorg moves past its address's removal is reported, an
     yield* waitUntilRead(205)
 
     const report = yield* run(RECONCILE, { exitCode: 1 })
-    assert.include(report, "1 missing")
-    yield* service.runFragment('await runtime.resources.changeList("customers", { add: [BOB] })')
-    yield* run(report.match(/^blockwatcher (?:backfill|actions repair) .*/gm)!.join("\n"))
-    yield* service.runFragment(RETIRE_BOB)
-    yield* waitForDeposits("bob 75000000")
+    assert.include(report, "do not list a retired address again")
+    const [, id] = /^ +missing (\w+)/m.exec(report)!
+    yield* query(`insert into deposits values ('${id}', 'bob', '${BOB}', '${USDC}', ${usdc(75)}, 205)`)
     assert.include(yield* run(RECONCILE), "The ledger equals the chain.")
 
+    // A rewind neither repeats that credit, nor adds one for a payment that the operator has declined.
     yield* chain.pay(BOB, usdc(2))
+    yield* chain.mineTo(230)
+    yield* waitUntilRead(218)
+    yield* run("npx blockwatcher rewind --network eth --to 199 --yes")
     yield* chain.pay(ALICE, usdc(400))
     yield* chain.mine(12)
     yield* waitForDeposits("bob 75000000", "alice 400000000")
@@ -98,12 +100,12 @@ const MORE_ANSWERS = `
 /** What the operator enters from the bank's records, in steps 3 and 4 of "Both were in the same database". */
 const CORRECTIONS = `
   update withdrawals set status = 'paid' where id = 'alice:1';
-  insert into withdrawals values ('bob:2', 'paid');
+  insert into withdrawals values ('bob:2', 'bob', 90, 'paid');
   update balances set amount = amount - 90 where customer = 'bob';
   update withdrawals set status = 'rejected' where id = 'bob:1';
   update balances set amount = amount + 80 where customer = 'bob'`
 
-const BOOKS = `psql "$DATABASE_URL" -At -c "table withdrawals order by id" -c "table balances order by customer"`
+const BOOKS = `psql "$DATABASE_URL" -At -c "select id, status from withdrawals order by id" -c "table balances order by customer"`
 
 it.live(
   "after a restore of everything, no payout of the backup reaches the bank, and its reason says to cancel it",
@@ -126,7 +128,7 @@ it.live(
       yield* lost.kill
       const { length } = bank.output.stdout
 
-      yield* run(RECOVER)
+      assert.include(yield* run(RECOVER), "pause new withdrawals before you start it")
       yield* startService
       const list = `${backups.command("actions list").trim()} --json`
       yield* runUntil(list, "alice:1")
@@ -142,5 +144,24 @@ it.live(
       yield* withdraw("bob/3/10")
       assert.include(yield* runUntil(BOOKS, "bob:3|paid"), "alice|USD|40\nbob|USD|0")
       assert.match(bank.output.stdout.slice(length), /^paid 10 to bob, key \S+\n$/)
+    }),
+)
+
+it.live(
+  "after a restore of blockwatcher's tables, the program's row of a newer withdrawal is enough to finish it",
+  () =>
+    Effect.gen(function* () {
+      const { run, bank, startService } = yield* makePayoutService(["if (keys.has(key)) {", MORE_ANSWERS])
+      const lost = yield* startService
+      const inOwnSchema = (script: string) => run(`${backups.command("schema=blockwatcher")}\n${script}`)
+      yield* inOwnSchema(backups.command("backup nightly.db"))
+      yield* run("curl -fsX POST http://127.0.0.1:3000/bob/1/80")
+      yield* untilPrinted(bank, "holding 80")
+      yield* lost.kill
+      yield* run('psql "$DATABASE_URL" -c "drop schema blockwatcher cascade"')
+
+      const report = yield* inOwnSchema(backups.command("restore nightly.db"))
+      assert.include(report, "Withdrawals that are still unfinished have lost their events")
+      assert.strictEqual(yield* run('psql "$DATABASE_URL" -Atc "table withdrawals"'), "bob:1|bob|80|reserved\n")
     }),
 )

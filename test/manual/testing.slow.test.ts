@@ -39,7 +39,7 @@ describe(PAGE, () => {
         await pool.end()`
       yield* writeFiles(cwd, { "check.ts": program })
       yield* run('psql "$DATABASE_URL" -f schema.sql\nnode check.ts')
-      assert.strictEqual(yield* run('psql "$DATABASE_URL" -Atc "table withdrawals"'), "alice:1|paid\n")
+      assert.strictEqual(yield* run('psql "$DATABASE_URL" -Atc "select id, status from withdrawals"'), "alice:1|paid\n")
     }),
   )
 })

@@ -92,8 +92,10 @@ function* describeActions({ takenOver, losesRecords }: Restored): Iterable<strin
   yield '  Deliveries to actions that could repeat a provider call, such as a payout, are parked with the code "restored" until you retry or cancel them.'
   if (takenOver === null) {
     yield "  Events that your program emitted after the backup are gone, unless they are in an event store of its own."
+    yield "  If it pays out, pause new withdrawals before you start it, and until you have corrected its tables as follows."
     yield "  If its tables went back too, let the waiting actions run, and cancel every parked payout, because an action may now decide differently."
-    yield "  Then correct your tables directly, so that the withdrawals which your provider has paid are debited once, and the others not at all."
+    yield "  Then correct your tables in one transaction, so that the withdrawals which your provider has paid are debited once, and the others not at all."
+    yield "  If its tables did not go back, first finish the parked deliveries. Withdrawals that are still unfinished have lost their events, so correct them in the same way."
     yield "  Do not emit a paid withdrawal again, even with the same key, or it can be paid twice."
   }
   if (losesRecords)
