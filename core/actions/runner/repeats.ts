@@ -89,7 +89,7 @@ const MAX_KEYS = 3
 
 /** Says how to find an earlier call at the provider. Each call has its own key, and the order of the calls is not known. */
 const askProvider = (job: Job, action: Action): string => {
-  if (!makesChangingCalls(action)) return "Ask the providers for the payouts that it leads to, by its payload."
+  if (!makesChangingCalls(action)) return "If it leads to a payout, ask the provider for that by its payload."
   const operations = Object.values(action.calls)
   const seed = firstSeedOf(job)
   const changing = operations.filter(({ repeat }) => repeat !== "safe")
@@ -130,11 +130,15 @@ const reasonOf = (code: RepeatCode, job: Job, action: Action): string => {
         ? "If it stays parked after the repair, a reorg or rewind has overtaken it. Then see that your tables have the payment " +
           `once if it is on the chain, and otherwise not at all, and run ${cancel}. `
         : ""
+      const ifDone =
+        action.standing && claimed.kind === "retracted"
+          ? "This delivery is a retraction. If your tables have already reversed the payment"
+          : `If it was ${makesChangingCalls(action) ? "booked, paid or refunded" : "booked"}`
       return (
         "a restore has lost the records of runs, and your tables may still have what this delivery writes. " +
         "Look in them for the payment or request in its payload, which `blockwatcher actions list --state parked` shows. " +
         (makesChangingCalls(action) ? `${askProvider(job, action)} ` : "") +
-        `If it was ${makesChangingCalls(action) ? "booked, paid or refunded" : "booked"}, run ${skip}, and finish yourself what it has left open, such as a payout. ` +
+        `${ifDone}, run ${skip}, and finish yourself what it has left open, such as a payout. ` +
         `Otherwise, or if the action skips what it has already written, run ${retry}. ${ifOvertaken}${many}`
       )
     }

@@ -175,6 +175,24 @@ describeEachDatabase("a restore on %s", (name) => {
     assert.match(overtaken!.reason!, new RegExp(`stays parked.*actions cancel ${overtaken!.id}`))
   })
 
+  test("without the records parks the retraction of an earlier deposit, and says that it is one", function* (exchange) {
+    const { feed, start, credit, runUntil, database, loseRecords } = exchange
+    feed.append([transfer(1)])
+    yield* runUntil(1, [credit()])
+    const file = yield* backUp(database())
+    feed.append([transfer(100)])
+    yield* loseRecords
+    yield* restore(database(), file, "auto")
+    const { settled, parked, retry } = yield* start([credit()])
+    yield* settled(2)
+    assert.deepEqual(yield* retry, { balance: 101, paid: [], parked: [] })
+
+    feed.fork(2, "dropped", [], [])
+    assert.deepEqual(yield* settled(3), { balance: 101, paid: [], parked: ["credit records_lost"] })
+    assert.include((yield* parked)[0]!.reason!, "If your tables have already reversed the payment")
+    assert.deepEqual(yield* retry, { balance: 1, paid: [], parked: [] })
+  })
+
   test("without the records parks what a retried credit emits, which may be debited already", function* (exchange) {
     const { feed, start, credit, book, pay, runUntil, database, loseRecords } = exchange
     const lineup = [credit(emitOwed), book("reserve", Owed, -1, emitReserved), pay(Reserved)]
