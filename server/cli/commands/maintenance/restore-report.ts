@@ -97,6 +97,7 @@ function* describeActions({ takenOver, losesRecords }: Restored): Iterable<strin
     yield "  Then correct your tables in one transaction, so that the withdrawals which your provider has paid are debited once, and the others not at all."
     yield "  If its tables did not go back, first finish the parked deliveries. Withdrawals that are still unfinished have lost their events, so correct them in the same way."
     yield "  Do not emit a paid withdrawal again, even with the same key, or it can be paid twice."
+    yield "  A customer who repeats a request would emit it too, so enter each paid withdrawal in your tables under its id, and refuse an id that they have."
   }
   if (losesRecords)
     yield '  Your tables may have later credits. So without an event store of your own, all earlier deliveries to actions are parked with the code "records_lost".'
