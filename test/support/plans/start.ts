@@ -11,7 +11,7 @@ import type { VirtualTime } from "./virtual-time.ts"
 export const UNLIMITED: Plan = { prices: { "*": 0 }, lacks: PLANS.alchemy.lacks }
 
 /**
- * Watches all addresses of a deployment, and waits up to an hour until each is inspected and all monitors run.
+ * Watches all addresses of a deployment, and waits up to three hours until each is inspected and all monitors run.
  *
  * @param expected the ids of monitors to wait for, even if the first inspections do not bring them
  */
@@ -33,7 +33,7 @@ export const startWatch = Effect.fnUntraced(function* (
   const resources = Context.get(server.engine, Resources)
   for (;;) {
     yield* Effect.sleep("2 seconds")
-    const isOverdue = costSoFar().ms > HOUR_MS
+    const isOverdue = costSoFar().ms > 3 * HOUR_MS
     if (!isOverdue && (yield* resources.watches)[0]!.addresses.some(({ inspectedAt }) => inspectedAt === null)) continue
     const monitors = yield* resources.monitors
     const running = monitors.flatMap(({ id, effectiveFrom }) => (effectiveFrom === null ? [] : id)).toSorted()

@@ -1,7 +1,7 @@
 import { join } from "node:path"
 import { Effect } from "effect"
 import { assert, beforeAll, it } from "vitest"
-import { MINUTE_MS } from "../../../support/constants.ts"
+import { HOUR_MS, MINUTE_MS } from "../../../support/constants.ts"
 import { PLAN_NAMES, PLANS } from "../../../support/plans.ts"
 import { launchNode } from "../../../support/process.ts"
 import type { Outcome } from "./takeovers.ts"
@@ -24,10 +24,12 @@ beforeAll(async () => void (outcomes = await Effect.runPromise(Effect.scoped(pla
 const outcomeOn = (plan: string) => outcomes.find((outcome) => outcome.plan === plan)!
 
 it.each(TRIED)("a watch gets the monitors of an unlimited node, and each of six takeovers pages, on %s", (plan) => {
-  const { differing, faults, paged, minutes } = outcomeOn(plan)
+  const { differing, faults, paged, minutes, startMs } = outcomeOn(plan)
   assert.deepStrictEqual({ differing, faults, paged }, { differing: [], faults: [], paged: 6 })
-  // Following the chain takes most of the slowest node's rate.
-  if (plan in PLANS) assert.isAtMost(minutes, 3)
+  // Following the chain takes most of the slowest node's rate, so its start alone can take over an hour.
+  if (!(plan in PLANS)) return
+  assert.isAtMost(startMs, HOUR_MS)
+  assert.isAtMost(minutes, 3)
 })
 
 it.each(["alchemy", "infura", "quicknode"])("the blocks that were searched in time count, on %s", (plan) => {
