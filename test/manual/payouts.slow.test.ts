@@ -10,6 +10,13 @@ const { command, shown } = pageBlocks(PAGE)
 
 const TABLES = command("table withdrawals")
 
+/** What the program of 0.12.0 stores. Its table of withdrawals has no customer and no amount. */
+const TABLES_OF_0_12 = `
+  alice:1 | paid
+  alice:2 | insufficient funds
+  alice | USD | 40
+  bob | USD | 100`
+
 describe(PAGE, () => {
   it.live("pays Alice once despite a double click and a crash", () =>
     Effect.gen(function* () {
@@ -22,7 +29,7 @@ describe(PAGE, () => {
       assert.notMatch(first.output.stdout, /WARN|ERROR/)
 
       const second = yield* startService
-      assertShows(yield* runUntil(TABLES, "paid"), shown("insufficient funds"))
+      assertShows(yield* runUntil(TABLES, "paid"), hasTodaysPrograms ? shown("insufficient funds") : TABLES_OF_0_12)
       assertShows(second.output.stdout, shown("retrying 1 delivery"))
       assertShows(bank.output.stdout, shown("already paid"))
       assert.lengthOf(bank.output.stdout.match(/^paid/gm)!, 1)
