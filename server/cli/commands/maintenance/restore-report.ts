@@ -95,9 +95,10 @@ function* describeActions({ takenOver, losesRecords }: Restored): Iterable<strin
     yield "  If it pays out, pause new withdrawals before you start it, and until you have corrected its tables as follows."
     yield "  If its tables went back too, let the waiting actions run, and cancel every parked payout, because an action may now decide differently."
     yield "  Then correct your tables in one transaction, so that the withdrawals which your provider has paid are debited once, and the others not at all."
-    yield "  If its tables did not go back, first finish the parked deliveries. Withdrawals that are still unfinished have lost their events, so correct them in the same way."
+    yield "  If its tables did not go back, first deal with the parked deliveries, until none is parked, waiting or running."
+    yield "  Withdrawals that are still unfinished have lost their events, so correct them in the same way."
     yield "  Do not emit a paid withdrawal again, even with the same key, or it can be paid twice."
-    yield "  A customer who repeats a request would emit it too, so enter each paid withdrawal in your tables under its id, and refuse an id that they have."
+    yield "  A customer who repeats a request would emit it too, so enter each paid withdrawal in your tables under its id, and refuse a request whose id is already there."
   }
   if (losesRecords)
     yield '  Your tables may have later credits. So without an event store of your own, all earlier deliveries to actions are parked with the code "records_lost".'
