@@ -1,4 +1,4 @@
-/* Follows the manual through the cases in which an operator must finish the work: late payments, and a restore of everything. */
+/* Follows the manual through the cases in which an operator must finish the work: late payments and restores. */
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { printed } from "../support/code-blocks.ts"
@@ -60,7 +60,7 @@ it.live("a deposit that a reorg moves past its address's removal is reported, an
   }),
 )
 
-it.live("a restore credits each payment of an address that was retired since once, also a late one", () =>
+it.live("a restore from before an address was retired credits its deposits once, and its late payment too", () =>
   Effect.gen(function* () {
     const { chain, run, start, waitForDeposits } = yield* makeServiceThatRetires
     const lost = yield* start
@@ -148,7 +148,7 @@ it.live(
 )
 
 it.live(
-  "after a restore of blockwatcher's tables, the program's row of a newer withdrawal is enough to finish it",
+  "after a restore of blockwatcher's tables, the output warns of unfinished withdrawals, and their rows have the amounts",
   () =>
     Effect.gen(function* () {
       const { run, bank, startService } = yield* makePayoutService(["if (keys.has(key)) {", MORE_ANSWERS])

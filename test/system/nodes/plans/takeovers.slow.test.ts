@@ -24,11 +24,11 @@ beforeAll(async () => void (outcomes = await Effect.runPromise(Effect.scoped(pla
 const outcomeOn = (plan: string) => outcomes.find((outcome) => outcome.plan === plan)!
 
 it.each(TRIED)("a watch gets the monitors of an unlimited node, and each of six takeovers pages, on %s", (plan) => {
-  const { differing, faults, paged, minutes, startMs } = outcomeOn(plan)
+  const { differing, faults, paged, minutes, startupMs } = outcomeOn(plan)
   assert.deepStrictEqual({ differing, faults, paged }, { differing: [], faults: [], paged: 6 })
   // Following the chain takes most of the slowest node's rate, so its start alone can take over an hour.
   if (!(plan in PLANS)) return
-  assert.isAtMost(startMs, HOUR_MS)
+  assert.isAtMost(startupMs, HOUR_MS)
   assert.isAtMost(minutes, 3)
 })
 

@@ -18,7 +18,7 @@ export interface Outcome {
   /** The ids of the monitors that run on an unlimited node and not here, or the reverse. */
   readonly differing: ReadonlyArray<string>
   /** How long it took until all monitors ran. */
-  readonly startMs: number
+  readonly startupMs: number
   readonly faults: ReadonlyArray<string>
   /** How many takeovers have paged, and within how many minutes. */
   readonly paged: number
@@ -56,7 +56,7 @@ try {
       plan,
       printed: started.printed,
       differing: [...new Set(expected).symmetricDifference(new Set(started.running))],
-      startMs: started.inAll.ms,
+      startupMs: started.inAll.ms,
       faults: found.flatMap(({ kind, text }) => (kind === "watch" ? text : [])),
       paged: paged(),
       minutes,
