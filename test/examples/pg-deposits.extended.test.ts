@@ -1,4 +1,3 @@
-import { readFileSync } from "node:fs"
 import { join } from "node:path"
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
@@ -8,6 +7,7 @@ import { addressOf, transfer } from "../../server/devnet/simulated/transfer.ts"
 import { newPool } from "../support/pool.ts"
 import { launchNode, temporaryFolder, writeFiles } from "../support/process.ts"
 import { newDatabase } from "../support/shared-postgres.ts"
+import { exampleText } from "../support/user-files.ts"
 import { waitFor } from "../support/wait.ts"
 
 const ROOT = join(import.meta.dirname, "../..")
@@ -41,8 +41,7 @@ it.live("the example's action for pg holds each payment once through a kill, a f
     const chain = new SimulatedChain().mine(8, paying(100))
     const env = { RPC_URL: (yield* simulatedNode(chain)).url, DATABASE_URL: yield* newDatabase }
     const cwd = yield* temporaryFolder
-    const example = readFileSync(join(ROOT, "examples/pg-deposits.js"), "utf8")
-    const recipe = example.replace('"blockwatcher"', `"${ROOT}/core/index.ts"`)
+    const recipe = exampleText("pg-deposits.js").replace('"blockwatcher"', `"${ROOT}/core/index.ts"`)
     yield* writeFiles(cwd, { "pg-deposits.mjs": recipe, "main.mjs": MAIN })
     // Dropping the database may end a connection that is still closing.
     const pool = newPool(env.DATABASE_URL)

@@ -210,8 +210,8 @@ describe("the package's declarations", () => {
     assert.oneOf(await program.stop(), [0, 130, 143])
   })
 
-  it("compile the programs of the guides of 0.12.0", async () => {
-    tarball.copy(relative(root, recorded("0.12.0", "manual")), "released")
+  it("compile the programs of the guides of 0.13.0", async () => {
+    tarball.copy(relative(root, recorded("0.13.0", "manual")), "released")
     tarball.write("released.json", tsconfigOf(["released"]))
     assert.strictEqual(await tarball.run([TSC, "-p", "released.json"]), "")
   })

@@ -1,6 +1,5 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
-import { hasTodaysPrograms } from "../support/user-files.ts"
 import { assertShows } from "./guide.ts"
 import { pageBlocks } from "./support/page-blocks.ts"
 import { makePayoutService, PAYOUTS as PAGE } from "./support/payout-service.ts"
@@ -9,13 +8,6 @@ import { untilPrinted } from "./support/program-output.ts"
 const { command, shown } = pageBlocks(PAGE)
 
 const TABLES = command("table withdrawals")
-
-/** What the program of 0.12.0 stores. Its table of withdrawals has no customer and no amount. */
-const TABLES_OF_0_12 = `
-  alice:1 | paid
-  alice:2 | insufficient funds
-  alice | USD | 40
-  bob | USD | 100`
 
 describe(PAGE, () => {
   it.live("pays Alice once despite a double click and a crash", () =>
@@ -29,13 +21,13 @@ describe(PAGE, () => {
       assert.notMatch(first.output.stdout, /WARN|ERROR/)
 
       const second = yield* startService
-      assertShows(yield* runUntil(TABLES, "paid"), hasTodaysPrograms ? shown("insufficient funds") : TABLES_OF_0_12)
+      assertShows(yield* runUntil(TABLES, "paid"), shown("insufficient funds"))
       assertShows(second.output.stdout, shown("retrying 1 delivery"))
       assertShows(bank.output.stdout, shown("already paid"))
       assert.lengthOf(bank.output.stdout.match(/^paid/gm)!, 1)
       const reused = yield* run("curl -isX POST http://127.0.0.1:3000/alice/1/5")
       assert.include(reused, "EmitRefused")
-      if (hasTodaysPrograms) assert.include(reused, "409 Conflict")
+      assert.include(reused, "409 Conflict")
       assert.include(yield* run("curl -sX POST http://127.0.0.1:3000/alice/3/-5"), "InvalidPayload")
       assert.strictEqual(yield* second.stop, 0)
     }),

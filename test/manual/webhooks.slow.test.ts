@@ -1,6 +1,5 @@
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
-import { hasTodaysPrograms } from "../support/user-files.ts"
 import { wait } from "../support/wait.ts"
 import { ALICE, BOB } from "./support/addresses.ts"
 import { pageBlocks } from "./support/page-blocks.ts"
@@ -17,8 +16,7 @@ it.live(
       const ledger = yield* startLedger
       const server = yield* serve()
 
-      // The receiver of 0.12.0 was written before webhooks had a test.
-      if (hasTodaysPrograms) yield* run("npx blockwatcher test-sink ledger")
+      yield* run("npx blockwatcher test-sink ledger")
 
       yield* deposit(ALICE, 400n, 100)
       yield* untilShown(ledger, shown("in block 100"))

@@ -6,7 +6,7 @@ import { resources as ofOnCall } from "./on-call/resources.ts"
 import { type Database, startProgram } from "./program.ts"
 import { isSince, type Release } from "./releases.ts"
 import { resources, TRANSFER_SINKS } from "./resources.ts"
-import { resources as ofRules } from "./rules/resources.ts"
+import { mistakes, resources as ofRules } from "./rules/resources.ts"
 import { fillRules, servicesBeforeUpgrade } from "./rules/steps.ts"
 import { resources as ofTriage } from "./triage/resources.ts"
 
@@ -32,6 +32,7 @@ export const beforeUpgrade = Effect.fnUntraced(function* (release: Release, stor
     resources: merged([
       resources,
       services ? ofRules : {},
+      services && !isSince(release, "0.13.0") ? mistakes : {},
       onCall ? ofOnCall : {},
       triage ? ofTriage : {},
       watches?.resources ?? {},

@@ -1,4 +1,4 @@
-/* A consumer is deployed apart from the server, so the client of 0.12.0 must understand today's server. */
+/* A consumer is deployed apart from the server, so the client of 0.13.0 must understand today's server. */
 import { join } from "node:path"
 import { assert, describe, it } from "@effect/vitest"
 import { ConfigProvider, Effect } from "effect"
@@ -13,7 +13,7 @@ import { ScriptedFeed, scriptedSource } from "../support/scripted-source.ts"
 import { waitUntil } from "../support/wait.ts"
 import { checkOut, isInHistory } from "./checkout.ts"
 
-const releasedClient = Effect.flatMap(checkOut("0.12.0"), (folder) =>
+const releasedClient = Effect.flatMap(checkOut("0.13.0"), (folder) =>
   Effect.promise((): Promise<typeof import("../../client/index.ts")> => import(join(folder, "client/index.ts"))),
 )
 
@@ -25,7 +25,7 @@ const assertRetractsSecond = ([, applied, reverted]: ReadonlyArray<Change | Feed
   assert.strictEqual(reverted.matchId, applied.match.id)
 }
 
-describe.runIf(isInHistory("0.12.0"))("the client of 0.12.0", () => {
+describe.runIf(isInHistory("0.13.0"))("the client of 0.13.0", () => {
   it.live("follows the feed through a lost connection and a retraction, and resumes from a saved position", () =>
     Effect.gen(function* () {
       const { follow } = yield* releasedClient

@@ -318,7 +318,7 @@ const databasesOf = (release: Release): ReadonlyArray<Case> => [
 export const QUICK_CASE: Case = ["sqlite database", "0.5.0"]
 
 /** Those of the oldest release pass every migration, and those of the latest hold the most. */
-export const EXTENDED_CASES = [...databasesOf("7fd116e"), ...databasesOf("0.12.0")]
+export const EXTENDED_CASES = [...databasesOf("7fd116e"), ...databasesOf("0.13.0")]
 
 export const SLOW_CASES = RELEASES.flatMap(databasesOf).filter(
   (one) => ![QUICK_CASE, ...EXTENDED_CASES].some((other) => isDeepStrictEqual(one, other)),

@@ -9,26 +9,11 @@ import { missing } from "./shapes.ts"
 const root = join(import.meta.dirname, "../..")
 
 /** The names that are gone, by kind. Add one only together with its gain and its upgrade step in CHANGELOG.md. */
-const REMOVED: Readonly<Record<string, ReadonlyArray<string>>> = {
-  commands: ["blockwatcher downgrade"],
-  graphql: [
-    "ActionDeliveryChange.id",
-    "Change.id",
-    "DeadLetterGroup.id",
-    "GeneratedMonitor.id",
-    "HoldingSilence.id",
-    "RecheckedMonitor.id",
-    "RecognisedNode.id",
-    "Seed.id",
-    "SeedChange.id",
-    "SeedPlan.id",
-    "UnknownMatch.id",
-  ],
-}
+const REMOVED: Readonly<Record<string, ReadonlyArray<string>>> = {}
 
-it.live.each(Object.entries(NAMES))("the names that the manual of 0.12.0 shows still exist: %s", ([kind, namesOf]) =>
+it.live.each(Object.entries(NAMES))("the names that the manual of 0.13.0 shows still exist: %s", ([kind, namesOf]) =>
   Effect.gen(function* () {
-    const shown = readFileSync(recorded("0.12.0", `names/${kind}.txt`), "utf8").trim()
+    const shown = readFileSync(recorded("0.13.0", `names/${kind}.txt`), "utf8").trim()
     assert.deepStrictEqual(missing(shown.split("\n"), yield* namesOf(root)), REMOVED[kind] ?? [])
   }),
 )

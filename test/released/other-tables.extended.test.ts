@@ -22,7 +22,8 @@ const refusalBeside = Effect.fnUntraced(function* (release: Release, renewal: st
   return (yield* Effect.flip(Layer.build(layerPostgres({ url })))).message
 })
 
-it.live.each(RELEASES.filter((release) => isSince(release, "b9a265bb")))(
+// 0.13.0 has today's tables.
+it.live.each(RELEASES.filter((release) => isSince(release, "b9a265bb") && release !== "0.13.0"))(
   "a server does not start while one of %s renews its leases",
   (release) =>
     Effect.gen(function* () {

@@ -1,7 +1,7 @@
-/* Deposits, payouts, embedding and plugins as 0.12.0 documented them. programs.slow.test.ts has the other programs. */
+/* Deposits, payouts, embedding and plugins as 0.13.0 documented them. programs.slow.test.ts has the other programs. */
 import { rerunFor } from "./rerun.ts"
 
-rerunFor("0.12.0", [
+rerunFor("0.13.0", [
   "examples/actions.test.ts",
   "examples/chain-source.test.ts",
   "examples/credit.extended.test.ts",

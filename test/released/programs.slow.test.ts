@@ -1,15 +1,18 @@
-/* The examples and guides of 0.12.0 that programs.extended.test.ts leaves out. */
+/* The examples and guides of 0.13.0 that programs.extended.test.ts leaves out. */
 import { rerunFor } from "./rerun.ts"
 
-rerunFor("0.12.0", [
+rerunFor("0.13.0", [
   "examples/balances-program.slow.test.ts",
   "examples/balances.extended.test.ts",
+  "examples/deposit-rules.extended.test.ts",
   "examples/deposit-service.extended.test.ts",
   "examples/deposits.extended.test.ts",
   "examples/exchange.extended.test.ts",
   "examples/functions.extended.test.ts",
   "examples/invoices.extended.test.ts",
+  "examples/nft-market/page.extended.test.ts",
   "examples/pause.extended.test.ts",
+  "examples/pg-deposits.extended.test.ts",
   "examples/receiver.extended.test.ts",
   "manual/actions.slow.test.ts",
   "manual/addresses.slow.test.ts",
@@ -27,4 +30,7 @@ rerunFor("0.12.0", [
   "manual/tuning.slow.test.ts",
   "manual/webhooks.slow.test.ts",
   "package/readme.extended.test.ts",
+  "plugins/shared/events/guide.extended.test.ts",
+  "plugins/shared/events/outbox.extended.test.ts",
+  "plugins/shared/kits.extended.test.ts",
 ])

@@ -18,6 +18,7 @@ export const COMMITS = {
   "0.10.0": "6fa3cab4",
   "0.11.0": "d77f71e8",
   "0.12.0": "00bb70c1",
+  "0.13.0": "240d3fe6",
 } as const
 
 export type Release = keyof typeof COMMITS

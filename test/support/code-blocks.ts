@@ -39,9 +39,6 @@ export const printed = (page: string, language: string, text: string): string =>
   return found[0]!.code
 }
 
-/** The text of a file in `examples/`. */
-export const exampleText = (path: string): string => readFileSync(join(root, "examples", path), "utf8")
-
 /** A first line that names a file, as in `// main.ts`, `# seeds/sinks/shop.yaml` or `-- schema.sql`. */
 const FILE_NAME = /^(?:\/\/|#|--) ([\w./-]*\.\w+)\n/
 

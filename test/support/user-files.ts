@@ -9,9 +9,6 @@ import { filesOf } from "./code-blocks.ts"
 
 const release = new URL(import.meta.url).searchParams.get("release") as Release | null
 
-/** Whether the test runs today's programs, and not the copies of a release. */
-export const hasTodaysPrograms = release === null
-
 /** The guides that import the files of an earlier guide. */
 export const CONTINUED: Readonly<Record<string, string>> = {
   "docs/guides/addresses.md": "docs/guides/deposits.md",
@@ -32,6 +29,9 @@ export const examplePath = (path: string): string =>
   release === null
     ? join(import.meta.dirname, "../../examples", path)
     : recorded(release, `examples/${nameOfCopy(path)}`)
+
+/** The text of a file in `examples/`. */
+export const exampleText = (path: string): string => readFileSync(examplePath(path), "utf8")
 
 /** The files that a reader of a page has in their project. */
 export const projectFiles = (page: string): Array<{ readonly file: string; readonly code: string }> => {

@@ -13,10 +13,11 @@ import { launchBrowser } from "../../support/browser.ts"
 import { freePort } from "../../support/free-port.ts"
 import { listen } from "../../support/listen.ts"
 import { launchNode, temporaryFolder, writeFiles } from "../../support/process.ts"
+import { examplePath } from "../../support/user-files.ts"
 import { wait, waitFor } from "../../support/wait.ts"
 
 const ROOT = join(import.meta.dirname, "../../..")
-const EXAMPLE = join(ROOT, "examples/nft-market")
+const EXAMPLE = examplePath("nft-market")
 
 const [COLLECTION, MARKET] = [101, 102]
 

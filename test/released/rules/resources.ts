@@ -30,6 +30,8 @@ const monitor = (id: string, network: string, selector: object, rest: object = {
   ...rest,
 })
 
+const sinkOf = ({ id }: { readonly id: string }) => ({ id, module: "webhook", config: { url_secret: `env:${id}` } })
+
 const monitors = [
   monitor("listed", "state", { kind: "event", address: { list: "pools" }, event: SWAP }),
   monitor("amounts", "state", transfers, { predicate: "args.value in list('amounts')" }),
@@ -37,7 +39,6 @@ const monitors = [
     gate: { type: "sum", of: "args.value", above: "16", window: "1h", by: "args.to" },
   }),
   monitor("edge", "state", vaults, { predicate: isLow, gate: { type: "edge", by: "key" } }),
-  monitor("edge_without_key", "state", vaults, { predicate: isLow, gate: { type: "edge" }, enabled: false }),
   monitor("absence", "state", transfers, {
     predicate: "args.value in [3, 6, 10]",
     gate: { type: "absence", window: "1s" },
@@ -89,9 +90,21 @@ export const resources = {
     { id: "pools", values: [FIRST_POOL!] },
     { id: "amounts", values: ["4", "9", "0x0b"] },
     { id: "vaults", values: VAULTS },
-    // The checksum is wrong.
-    { id: "unused", values: ["0x70997970C51812dc3A010C7d01b50e0d17dc79C9", "any text"] },
   ],
   monitors,
-  sinks: monitors.map(({ id }) => ({ id, module: "webhook", config: { url_secret: `env:${id}` } })),
+  sinks: monitors.map(sinkOf),
+}
+
+const withoutKey = monitor("edge_without_key", "state", vaults, {
+  predicate: isLow,
+  gate: { type: "edge" },
+  enabled: false,
+})
+
+/** Further definitions in the databases before 0.13.0, which refuses to store them. */
+export const mistakes = {
+  // The checksum is wrong.
+  lists: [{ id: "unused", values: ["0x70997970C51812dc3A010C7d01b50e0d17dc79C9", "any text"] }],
+  monitors: [withoutKey],
+  sinks: [sinkOf(withoutKey)],
 }

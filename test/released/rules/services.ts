@@ -2,7 +2,7 @@ import { Effect } from "effect"
 import { respond, startReceiver } from "../../support/receiver.ts"
 import { RECIPIENT, SENDER, startNode } from "../chain.ts"
 import { startReceivers } from "../receivers.ts"
-import { resources } from "./resources.ts"
+import { mistakes, resources } from "./resources.ts"
 
 /** What the nodes and the web service answer. */
 export interface Answers {
@@ -26,7 +26,7 @@ export const startServices = Effect.fnUntraced(function* (first: Answers) {
   const state = yield* startNode(first.state)
   const stuck = yield* startNode(first.stuck)
   const web = yield* startReceiver()
-  const receivers = yield* startReceivers(resources.sinks)
+  const receivers = yield* startReceivers([...resources.sinks, ...mistakes.sinks])
   const setWeb = ({ orders, price }: Pick<Answers, "orders" | "price">) => {
     const pages: Record<string, string> = {
       "/orders": FIRST_PAGE,

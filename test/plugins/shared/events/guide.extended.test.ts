@@ -1,8 +1,8 @@
 /* The examples of `EventsPlugin` that read an HTTP API. */
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
-import { exampleText } from "../../../support/code-blocks.ts"
 import { listen } from "../../../support/listen.ts"
+import { exampleText } from "../../../support/user-files.ts"
 import { waitFor } from "../../../support/wait.ts"
 import { follow } from "./guide.ts"
 import { ALL } from "./harness.ts"

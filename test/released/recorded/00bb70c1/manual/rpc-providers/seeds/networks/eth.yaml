@@ -1,8 +1,0 @@
-# seeds/networks/eth.yaml
-id: eth
-module: evm-rpc
-config:
-  chain_id: 1
-  urls: [env:ETH_RPC_URL, env:ETH_RPC_URL_2, env:ETH_RPC_URL_3]
-  confirmations: finalized
-  audit: receipts
