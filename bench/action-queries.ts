@@ -60,7 +60,7 @@ const time = async (url: string, query: string): Promise<ReadonlyArray<number>> 
 
 const measure = Effect.fnUntraced(function* (storage: Layer.Layer<Storage, unknown>) {
   yield* Effect.provide(Effect.scoped(fill), storage)
-  const server = GraphqlServer.layer({ host: "127.0.0.1", port: 0, token: null, closeTimeoutMs: 100 })
+  const server = GraphqlServer.layer({ host: "127.0.0.1", port: 0, open: true, closeTimeoutMs: 100 })
   const { url } = Context.get(yield* Layer.build(Layer.provide(server, Blockwatcher.layer({ storage }))), GraphqlServer)
   for (const [name, query] of Object.entries(QUERIES)) {
     const before = process.cpuUsage()

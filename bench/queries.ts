@@ -76,7 +76,7 @@ const only = words.find((word) => !(word in fills) && !/^\d+$/.test(word)) ?? ""
 const SIZES: ReadonlyArray<Size> = [100, monitors].map((count) => ({ monitors: count, matches: 100 * count }))
 
 const serve = Effect.fnUntraced(function* ({ storage }: Filled) {
-  const server = GraphqlServer.layer({ host: "127.0.0.1", port: 0, token: null, closeTimeoutMs: 100 }).pipe(
+  const server = GraphqlServer.layer({ host: "127.0.0.1", port: 0, open: true, closeTimeoutMs: 100 }).pipe(
     Layer.provide(Blockwatcher.layer({ storage, plugins: [evmRpc, webhook], startAfter: Effect.never })),
   )
   return Context.get(yield* Layer.build(server), GraphqlServer).url

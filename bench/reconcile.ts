@@ -24,7 +24,7 @@ const measure = Effect.fnUntraced(function* (count: number) {
   const [deposits, sinks] = [monitor("made", "ledger"), [{ id: "ledger", deliver: () => Effect.void }]]
   // The network never starts, so that it makes no calls of its own.
   const runtime = yield* startRuntime(":memory:", [network("made", chain.url, 500)], sinks, [deposits], Effect.never)
-  const server = GraphqlServer.layer({ host: "127.0.0.1", port: 0, token: null })
+  const server = GraphqlServer.layer({ host: "127.0.0.1", port: 0, open: true })
   const { url } = Context.get(yield* Effect.provideContext(Layer.build(server), runtime.services), GraphqlServer)
 
   const lines = ["id,block,hash,address,asset,amount"]

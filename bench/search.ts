@@ -78,7 +78,7 @@ const measure = Effect.fnUntraced(function* (storage: Layer.Layer<Storage, unkno
   const feed = new ScriptedFeed()
   let delivered = Promise.withResolvers<void>()
   const resources = definitions([{ id: "ledger", deliver: () => Effect.sync(delivered.resolve) }])
-  const server = GraphqlServer.layer({ host: "127.0.0.1", port: 0, token: null, closeTimeoutMs: 100 }).pipe(
+  const server = GraphqlServer.layer({ host: "127.0.0.1", port: 0, open: true, closeTimeoutMs: 100 }).pipe(
     Layer.provide(Blockwatcher.layer({ storage, plugins: [scriptedSource(feed)], resources })),
   )
   const { url } = Context.get(yield* Layer.build(server), GraphqlServer)

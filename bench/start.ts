@@ -40,6 +40,7 @@ const importing = (file: string, folder: string): Promise<number> => {
 const serving = (root: string, database: string): Promise<number> =>
   cpuMsUntilUp([resolve(root, "bin/blockwatcher.js"), "serve"], dirname(database), {
     BLOCKWATCHER_PORT: "0",
+    BLOCKWATCHER_OPEN: "true",
     BLOCKWATCHER_DATABASE_URL: `sqlite:${database}`,
     NODE_COMPILE_CACHE: join(dirname(database), "compile-cache"),
   })
@@ -73,7 +74,7 @@ const status = async (root: string, database: string): Promise<number> => {
   const env = { BLOCKWATCHER_PORT: String(await freePort()), NODE_COMPILE_CACHE: join(cwd, "compile-cache") }
   const server = spawn(process.execPath, [bin, "serve"], {
     cwd,
-    env: { ...env, BLOCKWATCHER_DATABASE_URL: `sqlite:${database}` },
+    env: { ...env, BLOCKWATCHER_OPEN: "true", BLOCKWATCHER_DATABASE_URL: `sqlite:${database}` },
     stdio: ["ignore", "pipe", "inherit"],
   })
   const exited = once(server, "exit")

@@ -50,6 +50,8 @@ export interface Environment {
   readonly secondTokenFile?: string
   /** The file of named tokens. It was valid when the environment was read. */
   readonly tokensFile: string | null
+  /** Whether a server on loopback that is given no token asks for none, instead of making one. */
+  readonly mayBeOpen: boolean
   /** The origins whose pages may call the API. */
   readonly allowedOrigins: ReadonlyArray<string>
   /** Where people open the console, for links in messages. */
@@ -73,6 +75,7 @@ export interface EnvironmentDefaults {
   readonly seedsDir: string | null
   /** Set if the command uses the database, and so may look into it. */
   readonly opensDatabase?: true
+  readonly mayBeOpen?: true
 }
 
 const TOKEN_FILE = `${PREFIX}API_TOKEN_FILE`
@@ -105,7 +108,7 @@ export const readEnvironment = Effect.fnUntraced(function* (
       parse,
       byDefault,
       shown: (text: string) => displayed(name, text),
-      // Treating an empty token as unset would leave the server open to everyone.
+      // Treating an empty token as unset would lock out its clients, or leave the server open to everyone.
       mayNotBeEmpty: !skipsSecrets && (name === "API_TOKEN" || name === "TOKENS_FILE"),
       onInvalid: () => invalid.add(name),
       isShared: name === "API_TOKEN",
@@ -146,6 +149,7 @@ export const readEnvironment = Effect.fnUntraced(function* (
     ),
     ...(ignored.has(TOKEN_FILE) && { secondTokenFile: yield* Config.String(TOKEN_FILE) }),
     tokensFile: yield* read<string | null>("TOKENS_FILE", parseTokensPath, null),
+    mayBeOpen: yield* read("OPEN", parseBoolean, defaults.mayBeOpen ?? false),
     allowedOrigins: yield* read("ALLOWED_ORIGINS", parseOrigins, []),
     publicUrl: yield* read<string | null>("PUBLIC_URL", parsePublicUrl, null),
     scriptsDir: yield* directory("SCRIPTS_DIR", null),

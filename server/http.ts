@@ -1,6 +1,6 @@
 import { createServer, type Server } from "node:http"
 import type { AddressInfo } from "node:net"
-import { Context, Effect, Layer, Redacted, Schema } from "effect"
+import { Context, Effect, Layer, Redacted, Result, Schema } from "effect"
 import type { HttpRouter } from "effect/http"
 import { replaceMessage } from "../core/base/replace-message.ts"
 import { type OptionKeys, refuseUnknownOptions } from "../core/plugin/config/unknown-options.ts"
@@ -8,6 +8,7 @@ import type { Started } from "../core/services/blockwatcher.ts"
 import { DeadLetters } from "../core/services/dead-letters.ts"
 import type { AccessOptions } from "./access/access.ts"
 import { readTokenConfig, type TokenConfig } from "./access/tokens.ts"
+import { parseBoolean } from "./environment/values.ts"
 import type { Services } from "./graphql/services.ts"
 import { GRAPHQL_PATH } from "./graphql/yoga.ts"
 import { isLoopback } from "./http/guard.ts"
@@ -26,7 +27,7 @@ export class ListenError extends Schema.TaggedError<ListenError>()("ListenError"
     const where = `${this.host}:${this.port}`
     switch (this.code) {
       case "TOKEN_REQUIRED":
-        return `cannot listen on ${where} without a token: anyone who can reach it could change everything. Pass token, tokensFile or authenticate, or listen on 127.0.0.1.`
+        return `cannot listen on ${where} without a token: anyone who can reach it could change everything. Pass token, tokensFile or authenticate. In a test on 127.0.0.1, you can pass open: true or set BLOCKWATCHER_OPEN=true instead.`
       case "TOKEN_UNREADABLE":
         return `cannot listen on ${where} without its token: ${this.cause}.`
       case "EADDRINUSE":
@@ -47,9 +48,18 @@ export class ListenError extends Schema.TaggedError<ListenError>()("ListenError"
 
 /** The options of `GraphqlServer.layer`: where the server listens, and who may call it. */
 export interface GraphqlServerOptions extends Omit<AccessOptions, "token"> {
-  /** An admin token, a `Config` of one, or null. `file:PATH` follows the token in that file. */
-  readonly token: Redacted.Redacted | TokenConfig | null
-  /** The address to listen on. Default: 127.0.0.1, which only this machine can reach. Beyond loopback, it needs a token. */
+  /**
+   * An admin token, or a `Config` of one. `file:PATH` follows the token in that file. It is required without `tokensFile`,
+   * `authenticate` or `open`.
+   */
+  readonly token?: Redacted.Redacted | TokenConfig | null
+  /**
+   * Lets a server on loopback start without `token`, `tokensFile` and `authenticate`, and then makes every caller an admin.
+   * That includes the machine's other users and the clients of a proxy, so use it only for tests and local scripts.
+   * Default: the environment variable `BLOCKWATCHER_OPEN`, or else false.
+   */
+  readonly open?: boolean | undefined
+  /** The address to listen on. Default: 127.0.0.1, which only this machine can reach. */
   readonly host?: string | undefined
   /** The port to listen on; 0 picks a free one. Default: 4000. */
   readonly port?: number | undefined
@@ -63,6 +73,7 @@ const KEYS: OptionKeys<GraphqlServerOptions> = {
   host: true,
   port: true,
   token: true,
+  open: true,
   tokensFile: true,
   authenticate: true,
   allowedOrigins: true,
@@ -106,7 +117,7 @@ export class GraphqlServer extends Context.Service<
 
   /**
    * Serves the API of a runtime from `Blockwatcher.start` on a port of its own, until the runtime stops. Rejects with
-   * `ListenError`, or with a `TypeError` if the token is empty. Pass null to serve on loopback without a token.
+   * `ListenError`, or with a `TypeError` if the token is empty or undefined.
    *
    * @example
    * ```ts
@@ -120,14 +131,12 @@ export class GraphqlServer extends Context.Service<
    */
   static readonly start = async (
     runtime: Started,
-    {
-      token,
-      ...options
-    }: Omit<GraphqlServerOptions, "token"> & { readonly token: string | GraphqlServerOptions["token"] },
+    options: Omit<GraphqlServerOptions, "token"> & { readonly token?: string | Redacted.Redacted | TokenConfig | null },
   ): Promise<GraphqlServer["Service"]> => {
+    const token = "token" in options ? options.token : null
     // As from a variable that is not set.
     if (token === undefined || token === "")
-      throw new TypeError("token is missing or empty; set it, or pass null for none")
+      throw new TypeError("token is missing or empty; set it, or leave it out to use only tokensFile or authenticate")
     const layer = GraphqlServer.layer({ ...options, token: typeof token === "string" ? Redacted.make(token) : token })
     return runtime.run(Effect.map(Layer.build(layer), Context.get(GraphqlServer)))
   }
@@ -173,14 +182,20 @@ export class GraphqlServer extends Context.Service<
     runtime.run(mount(options))
 }
 
+/** It is not read as a `Config`, because a program's own `ConfigProvider` may not include the environment. */
+const isOpenByDefault = (): boolean =>
+  Result.getOrElse(parseBoolean(process.env["BLOCKWATCHER_OPEN"] ?? ""), () => false)
+
 const make = Effect.fnUntraced(function* (options: GraphqlServerOptions) {
-  const { host = "127.0.0.1", port = 4000, closeTimeoutMs = 5000 } = options
+  const { host = "127.0.0.1", port = 4000, open = isOpenByDefault(), closeTimeoutMs = 5000 } = options
   const unreadable = (cause: string) => new ListenError({ host, port, code: "TOKEN_UNREADABLE", cause })
-  const given = options.token
+  // A token that is undefined, as from a variable that is not set, fails below even if the server may be open.
+  const given = "token" in options ? options.token : null
   const token =
     given === null || Redacted.isRedacted(given) ? given : yield* Effect.mapError(readTokenConfig(given), unreadable)
   const handlers = yield* makeHandlers({ ...options, token }, { _tag: "Standalone" })
-  if (!handlers.hasToken && !isLoopback(host)) return yield* new ListenError({ host, port, code: "TOKEN_REQUIRED" })
+  const mayBeOpen = open === true && isLoopback(host)
+  if (!handlers.hasToken && !mayBeOpen) return yield* new ListenError({ host, port, code: "TOKEN_REQUIRED" })
   // An offer of HTTP/2, which Java's client adds to each request, is served as an ordinary request.
   const server = createServer({ shouldUpgradeCallback: asksForWebSocket }, handlers.handle)
   server.on("upgrade", (request, socket, head) => {
@@ -197,7 +212,8 @@ const make = Effect.fnUntraced(function* (options: GraphqlServerOptions) {
       Effect.all([close(server, closeTimeoutMs), handlers.close(closeTimeoutMs)], { concurrency: 2 }),
     ),
   )
-  const address = { host, port: (server.address() as AddressInfo).port }
+  const bound = server.address() as AddressInfo
+  const address = { host: bound.address, port: bound.port }
   const origin = originOf(host, address.port)
   return GraphqlServer.of({
     address,

@@ -60,7 +60,7 @@ const measureServer = Effect.fnUntraced(function* (count: number, size: number) 
       sinks: SINKS.map((id) => ({ id, deliver: () => Effect.void })),
     },
   })
-  const server = GraphqlServer.layer({ host: "127.0.0.1", port: 0, token: null, closeTimeoutMs: 2_000 })
+  const server = GraphqlServer.layer({ host: "127.0.0.1", port: 0, open: true, closeTimeoutMs: 2_000 })
   const { url } = Context.get(yield* Layer.build(Layer.provide(server, runtime)), GraphqlServer)
   const send = (query: string) =>
     Effect.promise(async () => {

@@ -43,6 +43,7 @@ export const serveLiveChain = Effect.fnUntraced(function* (
   const env = {
     NODE_OPTIONS: process.env["NODE_OPTIONS"],
     BLOCKWATCHER_PORT: "0",
+    BLOCKWATCHER_OPEN: "true",
     BLOCKWATCHER_DATABASE_URL: `sqlite:${folder}/rows.db`,
     BLOCKWATCHER_SEEDS_DIR: `${folder}/seeds`,
     ...variables,

@@ -30,7 +30,6 @@ const follow = (): Effect.Effect<void, StreamError, Feed> =>
 
 const server = GraphqlServer.layer({
   port: Number(process.env["PORT"] ?? 4000),
-  token: null,
   authenticate: async (token) =>
     Redacted.value(token) === PAGE_TOKEN ? { name: "storefront", scope: "subscribe", monitors: [sales.id] } : null,
 })

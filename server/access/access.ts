@@ -8,7 +8,7 @@ import { ANONYMOUS, type Caller, monitorsProblem, SCOPES, stillCovers } from "./
 import { apiToken, namedTokens, type Tokens } from "./tokens.ts"
 import { sha256 } from "./tokens-file.ts"
 
-/** How callers are authenticated. With none of these options, the server must listen on loopback, where anyone is an admin. */
+/** How callers are authenticated. A server needs at least one of these options, unless it is open. */
 export interface AccessOptions {
   /** An admin token, or null. `file:PATH` follows the token in that file. */
   readonly token: Redacted.Redacted | null

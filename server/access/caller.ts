@@ -19,7 +19,7 @@ export interface Caller {
 
 /** The caller of a server that asks for no token. */
 export const ANONYMOUS: Caller = { name: "anonymous", scope: "admin" }
-/** The caller who presents `BLOCKWATCHER_API_TOKEN`. */
+/** The caller who presents `BLOCKWATCHER_API_TOKEN`, or the token that the server has made in its place. */
 export const API_TOKEN: Caller = { name: "api-token", scope: "admin" }
 
 export const hasScope = (caller: Caller, scope: Scope): boolean => SCOPES.indexOf(caller.scope) >= SCOPES.indexOf(scope)

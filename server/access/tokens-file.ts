@@ -1,4 +1,4 @@
-import { hash } from "node:crypto"
+import { hash, randomBytes } from "node:crypto"
 import { readFileSync, statSync } from "node:fs"
 import { Effect, Predicate, Result, Schema } from "effect"
 import { ACTORS } from "../../core/definitions/audit/request.ts"
@@ -28,6 +28,9 @@ export const readTokensText = (path: string): Result.Result<string | null, strin
     return Result.fail(`it cannot be read (${(error as NodeJS.ErrnoException).code}); check its permissions`)
   }
 }
+
+/** A random token. Its prefix lets secret scanners find it. */
+export const newToken = (): string => `bw_${randomBytes(32).toString("hex")}`
 
 /** The names that no token may have, because the audit log could not tell it from the actor of that name. */
 const RESERVED_NAMES = new Set([ANONYMOUS.name, API_TOKEN.name, ...Object.values(ACTORS)])

@@ -55,9 +55,7 @@ export const parseInteger =
 export const parseToken = (text: string): Parsed<Redacted.Redacted> =>
   /^[\x21-\x7e]+$/.test(text)
     ? Result.succeed(Redacted.make(text))
-    : Result.fail(
-        "expected printable ASCII characters without spaces, or the variable unset for a server without a token",
-      )
+    : Result.fail("expected printable ASCII characters without spaces, or the variable unset")
 
 export const parseTokensPath = (text: string): Parsed<string> =>
   text === "" ? Result.fail("expected the path of a file, or the variable unset") : Result.succeed(text)

@@ -23,8 +23,18 @@ export const VARIABLES = {
   },
   HOST: { meaning: "The address to listen on.", byDefault: "127.0.0.1" },
   PORT: { meaning: "The port to listen on. `0` picks a free one.", byDefault: "4000" },
-  API_TOKEN: { meaning: "An admin token, or `file:PATH`.", page: "guides/deployment.md#protect-the-api" },
+  API_TOKEN: {
+    meaning: "An admin token, or `file:PATH`.",
+    otherwise: "a random one, unless there is a tokens file",
+    page: "guides/deployment.md#protect-the-api",
+  },
   TOKENS_FILE: { meaning: "A file of named tokens.", page: "guides/deployment.md#named-tokens" },
+  OPEN: {
+    meaning:
+      "Whether a server on loopback that is given no token makes every caller an admin, instead of making a token.",
+    otherwise: "`true` for the demo, else `false`",
+    page: "reference/api.md#an-open-server",
+  },
   PUBLIC_URL: {
     meaning: "The console's address, for links in messages.",
     page: "reference/console.md#links",
@@ -44,7 +54,7 @@ export const VARIABLES = {
     page: "guides/monitoring.md#logging",
   },
   ALLOWED_ORIGINS: {
-    meaning: "The origins whose pages may call the API, comma-separated, or `*`. It needs a token.",
+    meaning: "The origins whose pages may call the API, comma-separated, or `*`. It needs a token that you have set.",
     page: "guides/deployment.md#call-the-api-from-a-browser",
   },
   PLUGINS_DIR: { meaning: "A directory of additional plugins.", page: "guides/plugins.md" },

@@ -52,7 +52,7 @@ const refuseUnlisted = (
 const PROXY_HEADERS = ["forwarded", "x-forwarded-for", "x-real-ip"]
 
 /**
- * Protects a server without a token, which listens only on loopback, from reverse proxies, and from other sites that are
+ * Protects an open server, which listens only on loopback, from reverse proxies that name their client, and from other sites that are
  * open in a local browser. `Host` reveals DNS rebinding, and `Origin` reveals cross-site requests.
  */
 export const guard = (options: GuardOptions, headers: IncomingHttpHeaders): Refusal | null => {

@@ -412,7 +412,10 @@ describe.each(WAYS.filter(([, project]) => project === tarball || !IS_TARBALL_ON
       const outside = new Project(`plugins-${task.id}`)
       await rm(outside.path("package.json"))
       outside.copy("examples/plugins", ".")
-      const server = project.start([COMMAND, "serve"], { BLOCKWATCHER_PLUGINS_DIR: outside.folder })
+      const server = project.start([COMMAND, "serve"], {
+        BLOCKWATCHER_PLUGINS_DIR: outside.folder,
+        BLOCKWATCHER_OPEN: "true",
+      })
       const { data } = JSON.parse(await query(await server.until(GRAPHQL_URL), "{ plugins { name error } }"))
       assert.includeDeepMembers(
         data.plugins,

@@ -22,6 +22,8 @@ const environment: NodeJS.ProcessEnv = {
     ...process.env["PATH"]!.split(delimiter).filter((folder) => !folder.includes("node_modules")),
   ].join(delimiter),
   BLOCKWATCHER_PORT: "0",
+  // A server keeps the token that it makes here, instead of the real home folder.
+  XDG_STATE_HOME: join(scratch, "state"),
   // This only saves time.
   NODE_COMPILE_CACHE: join(scratch, "compile-cache"),
 }

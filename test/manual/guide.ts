@@ -9,12 +9,12 @@ import { assert } from "vitest"
 import { COMPILE_CACHE, fromBundle } from "../support/bundle/bundled.ts"
 import { codeBlocks } from "../support/code-blocks.ts"
 import { freePort } from "../support/free-port.ts"
-import { BIN, launchProgram, temporaryFolder, writeFiles } from "../support/process.ts"
+import { BIN, launchProgram, temporaryFolder, type Variables, writeFiles } from "../support/process.ts"
 import { projectFiles } from "../support/user-files.ts"
 
 const root = join(import.meta.dirname, "../..")
 
-export type Variables = Readonly<Record<string, string>>
+export type { Variables }
 
 /** Replaces every occurrence of a text, or what a pattern matches. `$` has no special meaning in `after`. */
 export type Replacement = readonly [before: string | RegExp, after: string]

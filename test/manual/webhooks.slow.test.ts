@@ -4,6 +4,7 @@ import { wait } from "../support/wait.ts"
 import { ALICE, BOB } from "./support/addresses.ts"
 import { pageBlocks } from "./support/page-blocks.ts"
 import { logOf, untilShown } from "./support/program-output.ts"
+import { startServer } from "./support/server.ts"
 import { makeLedgerProject, WEBHOOKS } from "./support/webhook-ledger.ts"
 
 const { command, shown } = pageBlocks(WEBHOOKS)
@@ -12,7 +13,8 @@ it.live(
   "the guide's ledger counts each deposit once through a repeat, an outage and a reorg, and so does follow",
   () =>
     Effect.gen(function* () {
-      const { run, start, startLedger, serve, deposit, reorg, amounts, ledgerUrl } = yield* makeLedgerProject()
+      const project = yield* makeLedgerProject()
+      const { run, start, startLedger, serve, pay, deposit, reorg, amounts, ledgerUrl } = project
       const ledger = yield* startLedger
       const server = yield* serve()
 
@@ -41,8 +43,11 @@ it.live(
 
       yield* restarted.stop
       yield* run("rm ledger.db")
-      const puller = yield* start("node pull.ts")
-      yield* deposit(BOB, 5n, 160)
+      yield* run(command("BLOCKWATCHER_API_TOKEN"))
+      yield* server.stop
+      yield* startServer(project, command("blockwatcher serve"))
+      const puller = yield* start("node --env-file=.env pull.ts")
+      yield* pay(BOB, 5n, 160)
       yield* untilShown(puller, "in block 160")
       assert.deepStrictEqual(yield* amounts, [400, 75, 5])
     }),

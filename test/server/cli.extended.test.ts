@@ -43,6 +43,7 @@ const it = test.extend<{
           PATH: process.env["PATH"] ?? "",
           NODE_COMPILE_CACHE: COMPILE_CACHE,
           BLOCKWATCHER_PORT: "0",
+          BLOCKWATCHER_OPEN: "true",
           ...variables,
         },
         stdio: ["ignore", "pipe", "pipe"],

@@ -6,7 +6,7 @@ import { FakeEngine } from "./fake-engine.ts"
 export const serveFake = async (options: Partial<GraphqlServerOptions> = {}) => {
   const engine = new FakeEngine()
   const runtime = ManagedRuntime.make(
-    GraphqlServer.layer({ host: "127.0.0.1", port: 0, token: null, closeTimeoutMs: 2_000, ...options }).pipe(
+    GraphqlServer.layer({ host: "127.0.0.1", port: 0, open: true, closeTimeoutMs: 2_000, ...options }).pipe(
       Layer.provide(engine.layer),
     ),
   )

@@ -71,10 +71,10 @@ it.live("a .env that cannot be read stops a server without a token, and is a fau
     const cwd = yield* temporaryFolder
     // Unlike a file's mode, a broken link also keeps root from reading.
     symlinkSync("unmounted", join(cwd, ".env"))
-    assert.match(yield* refusalOf(cwd, {}), /\.env .*API would be open/)
+    assert.match(yield* refusalOf(cwd, {}), /\.env .*may hold the API token/)
     assert.deepEqual((yield* stateOf(cwd, { API_TOKEN: "s3cret" })).faults, [IGNORED])
     yield* writeFiles(cwd, { unmounted: 'BLOCKWATCHER_API_TOKEN="s3cret\n' })
-    assert.match(yield* refusalOf(cwd, {}), /\.env line 1 .*API would be open/)
+    assert.match(yield* refusalOf(cwd, {}), /\.env line 1 .*may hold the API token/)
   }),
 )
 

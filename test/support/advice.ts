@@ -47,7 +47,7 @@ export const commandsIn = (advice: string): ReadonlyArray<string> =>
 
 /** Returns the URL of the API. */
 export const serveRuntime = Effect.fnUntraced(function* (runtime: Runtime) {
-  const server = GraphqlServer.layer({ host: "127.0.0.1", port: 0, token: null, closeTimeoutMs: 100 })
+  const server = GraphqlServer.layer({ host: "127.0.0.1", port: 0, open: true, closeTimeoutMs: 100 })
   return Context.get(yield* Layer.build(Layer.provide(server, Layer.succeedContext(runtime))), GraphqlServer).url
 })
 

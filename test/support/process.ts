@@ -53,13 +53,22 @@ const guard = (pid: number): ChildProcess => {
   return watcher
 }
 
+/** Variables of a process. One that is undefined is not set. */
+export type Variables = Readonly<Record<string, string | undefined>>
+
+/**
+ * The variables of a user who has set no option, so that a server makes its own token. It keeps that in `home`, instead of
+ * the real home folder.
+ */
+export const newUser = (home: string): Variables => ({ HOME: home, BLOCKWATCHER_OPEN: undefined })
+
 interface LaunchOptions {
   readonly cwd: string
-  readonly env: Readonly<Record<string, string>>
+  readonly env: Variables
   readonly hasInput?: boolean
 }
 
-/** Starts a program. Does not wait for it. */
+/** Starts a program. Does not wait for it. A server without a token is open, unless it runs as a `newUser`. */
 export const launchProgram = (
   [command, ...args]: ReadonlyArray<string>,
   options: LaunchOptions,
@@ -68,7 +77,7 @@ export const launchProgram = (
     Effect.gen(function* () {
       const child = spawn(command!, args, {
         cwd: options.cwd,
-        env: { PATH: process.env["PATH"] ?? "", ...options.env },
+        env: { PATH: process.env["PATH"] ?? "", BLOCKWATCHER_OPEN: "true", ...options.env },
         stdio: [options.hasInput ? "pipe" : "ignore", "pipe", "pipe"],
         detached: true,
       })
@@ -144,7 +153,7 @@ export const launchServe = (
   variables: Readonly<Record<string, string>>,
   options: {
     readonly cwd?: string
-    readonly env?: Readonly<Record<string, string>>
+    readonly env?: Variables
     readonly program?: string
     readonly wrapper?: ReadonlyArray<string>
   } = {},

@@ -228,6 +228,7 @@ export const PROGRAMS = {
     apt: "rabbitmq-server",
     conda: "rabbitmq-server",
   },
+  nginx: { commands: ["nginx"], apt: "nginx", conda: "nginx" },
   pgbouncer: { commands: ["pgbouncer"], apt: "pgbouncer" },
   openssl: { commands: ["openssl"], apt: "openssl", conda: "openssl" },
   jq: { commands: ["jq"], apt: "jq", conda: "jq" },

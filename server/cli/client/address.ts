@@ -1,5 +1,6 @@
 import { isIPv6 } from "node:net"
 import { Config, Console, Effect, Option, type Redacted, Result } from "effect"
+import { findLocalToken, readLocalToken } from "../../access/local-token.ts"
 import { displayed, parseHost, parseInteger } from "../../environment/values.ts"
 import { EnvironmentRefused } from "../../environment/refused.ts"
 import { currentToken, parseTokenSetting } from "../../environment/token-file.ts"
@@ -36,6 +37,21 @@ const answers = (address: Address): Effect.Effect<boolean> =>
     Effect.match({ onSuccess: () => true, onFailure: ({ code }) => code === "UNAUTHENTICATED" }),
   )
 
+/** The address of a server. Without a token of the user's, it has the one that a server there has made, if any. */
+const addressAt = Effect.fnUntraced(function* (
+  url: string,
+  token: Redacted.Redacted | null,
+): Effect.fn.Return<Address> {
+  const local = token === null ? findLocalToken(url) : null
+  if (local === null) return { url, token }
+  const read = readLocalToken(local.file)
+  if (Result.isSuccess(read)) return { url: local.url, token: read.success, tokenFile: local.file }
+  yield* Console.error(
+    `blockwatcher: the server's token is ignored: ${read.failure}. Restart the server for a new one.`,
+  )
+  return { url, token }
+})
+
 /** The server that `--url` names, or else the one that the BLOCKWATCHER_ variables describe. */
 export const readAddress = Effect.fnUntraced(function* (url: Option.Option<string>, { withToken = true } = {}) {
   const problems: Array<string> = []
@@ -57,13 +73,13 @@ export const readAddress = Effect.fnUntraced(function* (url: Option.Option<strin
   for (const message of ignored.values()) yield* Console.error(`blockwatcher: ${message}`)
   if (Option.isSome(url)) {
     const named = take("--url", displayed("PUBLIC_URL", url.value), parseUrl(url.value))
-    if (named !== null && problems.length === 0)
-      return { url: yield* endpointOf(named, (one) => answers({ url: one, token })), token } satisfies Address
-    return yield* new EnvironmentRefused({ problems })
+    if (named === null || problems.length > 0) return yield* new EnvironmentRefused({ problems })
+    const address = yield* addressAt(named, token)
+    return { ...address, url: yield* endpointOf(address.url, (one) => answers({ ...address, url: one })) }
   }
   const host = (yield* read("HOST", parseHost)) ?? VARIABLES.HOST.byDefault
   const port = (yield* read("PORT", parseInteger(0, 65_535))) ?? Number(VARIABLES.PORT.byDefault)
   if (port === 0) problems.push("BLOCKWATCHER_PORT is 0, so only the server knows its port: pass --url")
   if (problems.length > 0) return yield* new EnvironmentRefused({ problems })
-  return { url: `http://${reachable(host)}:${port}/graphql`, token } satisfies Address
+  return yield* addressAt(`http://${reachable(host)}:${port}/graphql`, token)
 })

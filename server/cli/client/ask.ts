@@ -14,6 +14,8 @@ import { post } from "./post.ts"
 export interface Address {
   readonly url: string
   readonly token: Redacted.Redacted | null
+  /** The file of the token, if the server has made it. */
+  readonly tokenFile?: string
 }
 
 const Answer = Schema.Struct({
@@ -78,16 +80,19 @@ const noAnswer = (url: string) => (cause: unknown) =>
 
 /** Words an error of the server for the user of a command. */
 export const refusal = (
-  { token }: Address,
+  { token, tokenFile }: Address,
   message: string,
   extensions: Pick<CommandFailed, "code" | "problems"> = {},
 ): CommandFailed => {
   const { code } = extensions
   if (code === "UNAUTHENTICATED") {
-    const what = token === null ? "requires a token" : "rejected this token"
+    const rejected = tokenFile === undefined ? "rejected this token" : `rejected the token in ${tokenFile}`
+    const what = token === null ? "requires a token" : rejected
     return new CommandFailed({
       code,
-      reason: `the server ${what}: set BLOCKWATCHER_API_TOKEN to its API token or one of its named tokens`,
+      reason:
+        `the server ${what}: set BLOCKWATCHER_API_TOKEN to its API token or one of its named tokens. ` +
+        "If it has made its own token, run the command without that variable, as the user who started the server",
     })
   }
   if (code === "GRAPHQL_VALIDATION_FAILED") {
@@ -101,10 +106,11 @@ export const refusal = (
 
 /** Returns the data of one GraphQL result, or fails with its first error. */
 const readResult = Effect.fnUntraced(function* <A>(
-  { url, token }: Address,
+  address: Address,
   response: { readonly status: number; readonly body: string },
   isResult: (data: unknown) => data is A,
 ): Effect.fn.Return<A, CommandFailed> {
+  const { url } = address
   const answer = yield* Schema.decodeUnknownEffect(Schema.fromJsonString(Answer))(response.body).pipe(
     Effect.filterOrFail(({ data, errors }) => data !== undefined || errors !== undefined),
     Effect.mapError(
@@ -118,7 +124,7 @@ const readResult = Effect.fnUntraced(function* <A>(
     ),
   )
   const [error] = answer.errors ?? []
-  if (error !== undefined) return yield* refusal({ url, token }, error.message, error.extensions)
+  if (error !== undefined) return yield* refusal(address, error.message, error.extensions)
   return isResult(answer.data) ? answer.data : yield* unexpectedData(url)
 })
 

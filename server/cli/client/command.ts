@@ -10,7 +10,7 @@ export const common = {
   url: Flag.String("url").pipe(
     Flag.withDescription(
       "The running server. By default BLOCKWATCHER_HOST and BLOCKWATCHER_PORT (http://127.0.0.1:4000). " +
-        "The token is read from BLOCKWATCHER_API_TOKEN.",
+        "The token is BLOCKWATCHER_API_TOKEN, or else the one that your server on this machine has made.",
     ),
     Flag.optional,
   ),

@@ -1,8 +1,7 @@
-import { randomBytes } from "node:crypto"
 import { Config, Console, Effect } from "effect"
 import { Argument, Command, Flag } from "effect/cli"
 import { monitorsProblem, SCOPES } from "../../access/caller.ts"
-import { nameProblem, readTokens, sha256 } from "../../access/tokens-file.ts"
+import { nameProblem, newToken, readTokens, sha256 } from "../../access/tokens-file.ts"
 import { CommandFailed } from "../client/command-failed.ts"
 import { withHelp } from "../terminal/help.ts"
 
@@ -42,8 +41,7 @@ const create = Command.make(
       return yield* new CommandFailed({ reason })
     }
     const listed = monitors.length === 0 ? "" : `, "monitors": ${JSON.stringify(monitors)}`
-    // The prefix lets secret scanners find it.
-    const secret = `bw_${randomBytes(32).toString("hex")}`
+    const secret = newToken()
     yield* Console.log(
       `- { "name": ${JSON.stringify(name)}, "scope": "${scope}"${listed}, "sha256": "${sha256(secret)}" }`,
     )

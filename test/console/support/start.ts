@@ -41,7 +41,7 @@ export const startConsole = Effect.fnUntraced(
     const server = yield* GraphqlServer.layer({
       host: "127.0.0.1",
       port: 0,
-      token: null,
+      open: true,
       tokensFile: tokens ? tokensFile : null,
       closeTimeoutMs: 100,
     }).pipe(Layer.provideMerge(seedStatusLayer), Layer.provideMerge(Layer.succeedContext(runtime)), Layer.build)

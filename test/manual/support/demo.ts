@@ -1,12 +1,15 @@
 /* The demo, for the pages that a reader follows while it runs. */
 import { Effect } from "effect"
-import { BIN, launchNode, temporaryFolder } from "../../support/process.ts"
+import { BIN, launchNode, newUser, temporaryFolder } from "../../support/process.ts"
 import { untilPrinted } from "./program-output.ts"
 
 /** Starts the demo on a free port, and waits for its banner. */
 export const startDemo = Effect.fnUntraced(function* (env: Readonly<Record<string, string>> = {}) {
   const cwd = yield* temporaryFolder
-  const demo = yield* launchNode([BIN, "devnet"], { cwd, env: { NO_COLOR: "1", BLOCKWATCHER_PORT: "0", ...env } })
+  const demo = yield* launchNode([BIN, "devnet"], {
+    cwd,
+    env: { ...newUser(cwd), NO_COLOR: "1", BLOCKWATCHER_PORT: "0", ...env },
+  })
   yield* untilPrinted(demo, "Try in another terminal")
   return {
     ...demo,

@@ -45,20 +45,24 @@ export const makeLedgerProject = Effect.fnUntraced(function* (...laterPages: Rea
     })
   yield* mineTo(CONFIRMATIONS + 10)
 
+  /** Pays USDC in a block, and confirms it. */
+  const pay = Effect.fnUntraced(function* (to: Address, usdc: bigint, block: number) {
+    yield* mineTo(block - 1)
+    yield* wait(() => contracts.send(USDC, "transfer(address,uint256)", to, usdc * 1_000_000n))
+    yield* mineTo(block + CONFIRMATIONS)
+  })
+
   return {
     ...project,
+    pay,
     url,
     mineTo,
     startLedger: Effect.tap(project.start(command("receiver.ts")), (ledger) => untilShown(ledger, "listening")),
     serve: (env: Variables = {}) =>
       Effect.tap(startServer(project, command("blockwatcher serve"), env), () => waitForCheckpoint(url, "eth", 0)),
     /** Pays USDC in a block, and waits until the server has read it. */
-    deposit: Effect.fnUntraced(function* (to: Address, usdc: bigint, block: number) {
-      yield* mineTo(block - 1)
-      yield* wait(() => contracts.send(USDC, "transfer(address,uint256)", to, usdc * 1_000_000n))
-      yield* mineTo(block + CONFIRMATIONS)
-      yield* waitForCheckpoint(url, "eth", block)
-    }),
+    deposit: (to: Address, usdc: bigint, block: number) =>
+      Effect.andThen(pay(to, usdc, block), Effect.asVoid(waitForCheckpoint(url, "eth", block))),
     /** Replaces the block of the last deposit and those after it, and adds one more. */
     reorg: wait(() => chain.reorg(CONFIRMATIONS + 1).then(() => chain.mine(1))),
     /** The ledger's deposits in USDC, oldest first. */

@@ -1,7 +1,7 @@
 import { existsSync } from "node:fs"
 import { assert, it } from "@effect/vitest"
 import { Effect, Redacted } from "effect"
-import { BIN, launchNode, temporaryFolder } from "../../support/process.ts"
+import { BIN, launchNode, newUser, temporaryFolder } from "../../support/process.ts"
 import { FakeEngine } from "../fake-engine.ts"
 import { serve } from "./support.ts"
 
@@ -11,9 +11,11 @@ const takenPort = Effect.map(serve({}), (url) => Number(new URL(url).port))
 it.live("a program's server refuses to listen beyond loopback without a token", () =>
   Effect.gen(function* () {
     const place = { host: "0.0.0.0", port: yield* takenPort }
-    const refusal = yield* Effect.flip(serve(place))
-    assert.strictEqual(refusal.code, "TOKEN_REQUIRED")
-    assert.include(refusal.message, "token")
+    for (const open of [false, true]) {
+      const refusal = yield* Effect.flip(serve({ ...place, open }))
+      assert.strictEqual(refusal.code, "TOKEN_REQUIRED")
+      assert.include(refusal.message, "token")
+    }
 
     for (const access of [{ token: Redacted.make("s3cret") }, { authenticate: () => Effect.succeed(null) }]) {
       const { code } = yield* Effect.flip(serve({ ...place, ...access }))
@@ -26,6 +28,7 @@ it.live("`serve` refuses to listen beyond loopback without a token, before it op
   Effect.gen(function* () {
     const cwd = yield* temporaryFolder
     const env = {
+      ...newUser(cwd),
       BLOCKWATCHER_HOST: "0.0.0.0",
       BLOCKWATCHER_PORT: `${yield* takenPort}`,
       BLOCKWATCHER_DATABASE_URL: "sqlite:data.db",

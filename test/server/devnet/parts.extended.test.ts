@@ -3,7 +3,7 @@ import { Effect } from "effect"
 import { parse, print, separateOperations } from "graphql"
 import { EXAMPLES } from "../../../server/http/graphiql-examples.ts"
 import { graphql, graphqlData } from "../../support/graphql.ts"
-import { BIN, launchNode, startServe, temporaryFolder } from "../../support/process.ts"
+import { BIN, launchNode, newUser, startServe, temporaryFolder } from "../../support/process.ts"
 import { waitFor } from "../../support/wait.ts"
 
 const STEPS = separateOperations(parse(EXAMPLES.find((tab) => tab.includes("mutation Throttle"))!))
@@ -11,11 +11,14 @@ const STEPS = separateOperations(parse(EXAMPLES.find((tab) => tab.includes("muta
 const RESOURCES = '{ networks { id } sinks { id } searchMonitors(text: "throttle") { totalCount } }'
 
 it.live(
-  "the demo shows a gate and an action, and has no fault but the dead letters that GraphiQL's tab makes and replays",
+  "the demo needs no token, shows a gate and an action, and has no fault but the dead letters that GraphiQL's tab makes and replays",
   () =>
     Effect.gen(function* () {
       const cwd = yield* temporaryFolder
-      const { output, waitUntil } = yield* launchNode([BIN, "devnet"], { cwd, env: { BLOCKWATCHER_PORT: "0" } })
+      const { output, waitUntil } = yield* launchNode([BIN, "devnet"], {
+        cwd,
+        env: { ...newUser(cwd), BLOCKWATCHER_PORT: "0" },
+      })
       yield* waitUntil("it is up", () => output.stdout.includes("to stop"))
       const url = /open (http\S+)/.exec(output.stdout)![1]!
       const ask = (query: string) => Effect.promise(() => graphqlData(url, query))

@@ -29,6 +29,7 @@ const defaultsWith = (seeds: string): EnvironmentDefaults => ({
   database: { kind: "memory" },
   seedsDir: join(packageRoot, seeds),
   opensDatabase: true,
+  mayBeOpen: true,
 })
 
 /**

@@ -1,14 +1,19 @@
 import { Deferred, Effect, Fiber, Layer, Redacted } from "effect"
 import { longestStopMs, makeShutdown, Shutdown } from "../../../../core/base/shutdown.ts"
+import { shellWord } from "../../../../core/base/text.ts"
 import { makeTrouble } from "../../../../core/plugin/trouble.ts"
 import { shownAddress } from "../../../../core/storage/postgres/address.ts"
+import { keepLocalToken, prepareTokensFolder } from "../../../access/local-token.ts"
 import { acceptingTokenIn } from "../../../access/tokens.ts"
+import { newToken } from "../../../access/tokens-file.ts"
 import type { Environment } from "../../../environment.ts"
 import { EnvironmentRefused } from "../../../environment/refused.ts"
 import { tokenPath } from "../../../environment/token-file.ts"
 import type { Database } from "../../../environment/values.ts"
+import { GRAPHQL_PATH } from "../../../graphql/yoga.ts"
 import { GraphqlServer } from "../../../http.ts"
 import { isLoopback } from "../../../http/guard.ts"
+import { originOf } from "../../../http/origin.ts"
 import { printText } from "../../../logging/layer.ts"
 import { followSeeds } from "../../../seeds.ts"
 import { seedStatusLayer } from "../../../seeds/status.ts"
@@ -48,18 +53,23 @@ const stoppingWithin = (drainTimeoutMs: number) =>
     )
   }, Effect.scoped)
 
-/** Fails if the API would be open to other machines, or open only because `.env` was not read. */
-const refuseOpenApi = Effect.fnUntraced(function* ({ apiToken, tokensFile, host }: Environment) {
+const makesToken = ({ apiToken, tokensFile, mayBeOpen, host }: Environment): boolean =>
+  apiToken === null && tokensFile === null && !mayBeOpen && isLoopback(host)
+
+/** Fails if a server has no token only because `.env` was not read, has none beyond loopback, or cannot keep its own. */
+const checkAccess = Effect.fnUntraced(function* (environment: Environment) {
+  const { apiToken, tokensFile, mayBeOpen, host } = environment
   if (apiToken !== null || tokensFile !== null) return
   const unread = unreadDotEnv()
   if (unread !== null) {
-    const problem = `${unread}. It may hold the token, without which the API would be open. Correct the file or its permissions, or remove it`
+    const problem = `${unread}. It may hold the API token. Correct the file or its permissions, or remove it`
     return yield* new EnvironmentRefused({ problems: [problem] })
   }
   if (!isLoopback(host)) {
-    const problem = `BLOCKWATCHER_HOST is ${JSON.stringify(host)}, where anyone who reaches the port could change everything: set BLOCKWATCHER_API_TOKEN, for example to the output of \`openssl rand -hex 32\`, or listen on 127.0.0.1`
+    const problem = `BLOCKWATCHER_HOST is ${JSON.stringify(host)}, where the server needs a token of yours${mayBeOpen ? ", even with BLOCKWATCHER_OPEN or in the demo" : ""}: set BLOCKWATCHER_API_TOKEN, for example to the output of \`openssl rand -hex 32\`, or listen on 127.0.0.1`
     return yield* new EnvironmentRefused({ problems: [problem] })
   }
+  if (makesToken(environment)) yield* prepareTokensFolder
 })
 
 /** Shows ignored settings as faults. */
@@ -95,27 +105,45 @@ export interface Demo {
   readonly startDeposits?: Effect.Effect<void>
 }
 
+/** The token that the server has made, and the file that holds it. */
+interface LocalToken {
+  readonly token: Redacted.Redacted
+  readonly file: string
+}
+
+/** Where the console is, and how to sign in. Only a terminal gets the token, because others may read a log. */
+const consoleLines = (consoleUrl: string, local: LocalToken | undefined): ReadonlyArray<string> => {
+  const line = `  blockwatcher is up, and its console is at ${consoleUrl}`
+  if (local === undefined) return [line]
+  return process.stdout.isTTY
+    ? [`${line}#token=${Redacted.value(local.token)}`, "  That link signs in to the console and GraphiQL."]
+    : [line, `  To sign in, enter the token that is in ${local.file}`]
+}
+
 /** The text printed once the server is up. */
 export const banner = (input: {
   readonly url: string
   readonly consoleUrl: string
   readonly environment: Environment
-  readonly devnet?: Demo
+  readonly local?: LocalToken | undefined
+  readonly devnet?: Demo | undefined
 }): string => {
-  const { url, consoleUrl, environment, devnet } = input
+  const { url, consoleUrl, environment, local, devnet } = input
   const { apiToken, tokensFile, tracing } = environment
   const access = [
+    ...(local === undefined ? [] : ["a new token at each start; set BLOCKWATCHER_API_TOKEN for one that lasts"]),
     ...(apiToken === null ? [] : ["BLOCKWATCHER_API_TOKEN"]),
     ...(tokensFile === null ? [] : [`the tokens in ${tokensFile}`]),
   ]
+  const inShell = local === undefined ? tokenInShell(apiToken) : `$(cat ${shellWord(local.file)})`
   const lines = [
     "",
-    `  blockwatcher is up, and its console is at ${consoleUrl}`,
+    ...consoleLines(consoleUrl, local),
     "",
     `  For GraphiQL, open ${url} in a browser.`,
     "  From a script:",
     `    curl ${url} -H 'content-type: application/json' \\`,
-    ...(access.length === 0 ? [] : [`      -H "authorization: Bearer ${tokenInShell(apiToken)}" \\`]),
+    ...(access.length === 0 ? [] : [`      -H "authorization: Bearer ${inShell}" \\`]),
     `      -d '{"query":"{ networks { id state } }"}'`,
     "",
     `  data     ${locationOf(environment.database)}`,
@@ -129,7 +157,9 @@ export const banner = (input: {
       ? "  links    set BLOCKWATCHER_PUBLIC_URL to link messages to the console"
       : `  links    messages link to ${environment.publicUrl}/`,
     ...(tracing === null ? [] : [`  traces   ${tracing.endpoint.origin}${tracing.endpoint.pathname}`]),
-    ...(access.length === 0 ? [] : [`  access   by ${access.join(" and ")}`]),
+    access.length === 0
+      ? "  access   open: every user of this machine is an admin"
+      : `  access   by ${access.join(" and ")}`,
     "  to stop  Ctrl-C",
     "",
     ...(devnet?.trial === undefined
@@ -138,6 +168,16 @@ export const banner = (input: {
   ]
   return lines.join("\n")
 }
+
+/** Keeps the token that the server has made, and returns it with the server's URLs. */
+const publish = Effect.fnUntraced(function* (token: Redacted.Redacted | null) {
+  const { address, url, consoleUrl } = yield* GraphqlServer
+  if (token === null) return { url, consoleUrl }
+  // A name such as localhost could lead the token to the other address of loopback, where somebody else may listen.
+  const origin = originOf(address.host, address.port)
+  const local = { token, file: yield* keepLocalToken(origin, token) }
+  return { url: origin + GRAPHQL_PATH, consoleUrl: `${origin}/`, local }
+})
 
 /**
  * Runs the engine, the seed files and the control plane until interrupted, then drains. Networks start only after the
@@ -150,9 +190,10 @@ export const runServer = <E>(
   makeEngine: (startAfter: Effect.Effect<void>) => Layer.Layer<Engine, E>,
   devnet?: Demo,
 ) =>
-  Effect.flatMap(Deferred.make<void>(), (ready) =>
-    Effect.gen(function* () {
-      const { url, consoleUrl } = yield* GraphqlServer
+  Effect.flatMap(Deferred.make<void>(), (ready) => {
+    const madeToken = makesToken(environment) ? Redacted.make(newToken()) : null
+    return Effect.gen(function* () {
+      const published = yield* publish(madeToken)
       if (environment.seedsDir !== null) yield* followSeeds(environment.seedsDir)
       const leaveOldChain = devnet === undefined ? Effect.void : yield* prepareRewinds(devnet.lastOfPast)
       yield* Deferred.succeed(ready, undefined)
@@ -160,8 +201,8 @@ export const runServer = <E>(
       // The demo's banner offers a theft, which must not come before the watch can see it.
       if (devnet?.trial !== undefined) yield* devnet.trial.untilReady
       if (devnet?.startDeposits !== undefined) yield* devnet.startDeposits
-      yield* printText(banner({ url, consoleUrl, environment, ...(devnet === undefined ? {} : { devnet }) }))
-      if (devnet !== undefined) yield* Effect.forkScoped(keepStatusLine(consoleUrl))
+      yield* printText(banner({ ...published, environment, devnet }))
+      if (devnet !== undefined) yield* Effect.forkScoped(keepStatusLine(published.consoleUrl))
       return yield* devnet?.trial?.follow ?? Effect.never
     }).pipe(
       Effect.scoped,
@@ -169,7 +210,8 @@ export const runServer = <E>(
         GraphqlServer.layer({
           host: environment.host,
           port: environment.port,
-          token: environment.apiToken,
+          token: madeToken ?? environment.apiToken,
+          open: environment.mayBeOpen,
           tokensFile: environment.tokensFile,
           authenticate: environment.secondTokenFile ? acceptingTokenIn(environment.secondTokenFile) : undefined,
           allowedOrigins: environment.allowedOrigins,
@@ -184,14 +226,14 @@ export const runServer = <E>(
           ),
           Layer.provide(Layer.effectDiscard(reportIgnored(environment))),
           // Before the engine, so that a refused start does not upgrade the database.
-          Layer.provide(Layer.effectDiscard(refuseOpenApi(environment))),
+          Layer.provide(Layer.effectDiscard(checkAccess(environment))),
           // Closed last, so that the drain is traced too.
           Layer.provide(environment.tracing === null ? Layer.empty : loadTracing(environment.tracing)),
         ),
       ),
       stoppingWithin(environment.drainTimeoutMs),
-    ),
-  )
+    )
+  })
 
 /** The layer that exports traces. It is loaded lazily, so that a server without tracing starts faster. */
 const loadTracing = (environment: TracingEnvironment) =>

@@ -19,7 +19,7 @@ const parse = (command: string) =>
 /** Runs `reconcile` against this process, which serves its API for that long. */
 const reconcile = Effect.fnUntraced(function* (command: string) {
   const { network, action, from } = parse(command).values
-  const api = yield* Layer.build(GraphqlServer.layer({ host: "127.0.0.1", port: 0, token: null, closeTimeoutMs: 100 }))
+  const api = yield* Layer.build(GraphqlServer.layer({ host: "127.0.0.1", port: 0, open: true, closeTimeoutMs: 100 }))
   return yield* reconcileLedger(
     { url: Context.get(api, GraphqlServer).url, token: null },
     {
