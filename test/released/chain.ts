@@ -44,12 +44,12 @@ export interface Parties {
 interface Options {
   /** The parties by label. Any other block's transfer goes from `SENDER` to `RECIPIENT`. */
   readonly transfers?: ReadonlyMap<number, Parties>
-  /** The time of block 0, in seconds since 1970. Each block is one second later. */
-  readonly genesisTime?: number
+  /** The time of a block, in seconds since 1970. By default, each block is one second later than the last. */
+  readonly timeOf?: (block: number) => number
 }
 
 const makeBlock = (label: number, number: number, parent: number | undefined, options: Options) => {
-  const { transfers, genesisTime = 1_700_000_000 } = options
+  const { transfers, timeOf = (block) => 1_700_000_000 + block } = options
   const { from, to } = transfers?.get(label) ?? { from: SENDER, to: RECIPIENT }
   const place = { blockHash: blockHash(label), blockNumber: toHex(number), transactionIndex: "0x0" }
   const value = Math.trunc(label)
@@ -84,7 +84,7 @@ const makeBlock = (label: number, number: number, parent: number | undefined, op
       number: place.blockNumber,
       hash: place.blockHash,
       parentHash: parent === undefined ? word(0) : blockHash(parent),
-      timestamp: toHex(genesisTime + number),
+      timestamp: toHex(timeOf(number)),
       miner: address("e"),
       gasUsed,
       gasLimit: "0x1c9c380",
@@ -203,9 +203,11 @@ export const startNode = Effect.fnUntraced(function* (labels: ReadonlyArray<numb
   let blocks = makeBlocks(labels)
   let droppedState = -1
   let callsHang = false
+  let isDown = false
   const server = yield* startReceiver()
   const reply = (call: Call) => ({ jsonrpc: "2.0", id: call.id, ...answer(blocks, droppedState, call) })
   server.always((request) => {
+    if (isDown) return respond(503)
     if (callsHang && request.body.includes("eth_call")) return { kind: "hang" }
     const calls = JSON.parse(request.body.toString()) as Call | Array<Call>
     const body = JSON.stringify(Array.isArray(calls) ? calls.map(reply) : reply(calls))
@@ -216,5 +218,6 @@ export const startNode = Effect.fnUntraced(function* (labels: ReadonlyArray<numb
     setChain: (next: ReadonlyArray<number>) => void (blocks = makeBlocks(next)),
     dropStateUpTo: (block: number) => void (droppedState = block),
     hangCalls: () => void (callsHang = true),
+    goDown: () => void (isDown = true),
   }
 })

@@ -1,82 +1,111 @@
-/* Today's code continues the exchange of 0.12.0. exchange/transfers.ts says what each amount stands for. */
-import { readFileSync } from "node:fs"
+/* Today's code continues the exchange of 0.13.0. exchange/transfers.ts says what each amount stands for. */
 import { assert, beforeAll, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
-import { ORIGINS } from "./exchange/origins.ts"
+import { declareSharedChecks } from "./exchange/checks.ts"
+import { ORIGINS, recordingOf } from "./exchange/origins.ts"
+import type { StreamItem } from "./exchange/program.ts"
 import { PROGRAM } from "./exchange/services.ts"
-import { continueExchange, type Recording } from "./exchange/steps.ts"
-import { recorded } from "./releases.ts"
+import { continueExchange, replayByHand, resumeStreams, SINKS_WITH_DEAD_LETTERS, STREAMS } from "./exchange/steps.ts"
 
-/** The deposits that are due after the upgrade. 0.12.0 has dropped 113, whose address left without `afterHead`. */
-const DUE = ["110", "111", "112", "114", "115", "117", "121", "122"]
+const release = "0.13.0"
 
-/** Those that 0.12.0 had not read yet. */
-const UNREAD = DUE.slice(2)
+/** The deposits that 0.13.0 had not read yet. From 123 on, they depend on list changes whose head it did not know. */
+const UNREAD = ["112", "113", "114", "115", "117", "121", "122", "123", "124", "125", "129", "130"]
 
-const SINKS_WITH_DEAD_LETTERS = ["ledger", "flaky", "paused", "throttled"]
+/** Those that are credited after the upgrade. */
+const DUE = ["110", "111", ...UNREAD]
 
-for (const { name, engine, open } of ORIGINS)
-  describe(`the exchange of 0.12.0, from its ${name}`, { tags: [engine] }, () => {
-    const file = recorded("0.12.0", `exchange-${engine === "SQLite" ? "sqlite" : "postgres"}.json`)
-    const { before, after: released }: Recording = JSON.parse(readFileSync(file, "utf8"))
-    let today: Recording["after"]
+const RETRACTIONS = ["retracted", "retracted"]
+
+/** The dead payments and retractions that 0.13.0 would have replayed by itself. */
+const OWED = {
+  ledger: ["2", "3", ...RETRACTIONS],
+  flaky: [...RETRACTIONS, "6", "108", "109", "110", "111"],
+  paused: ["1", "2", "3", "4", ...RETRACTIONS, "6", "108", "109", "110", "111"],
+  throttled: ["4", "110", "111"],
+}
+
+const DEPOSITS = ["1", "2", "3", "4", "6", "108", "109", ...DUE]
+
+/** The payments that each Stream has on the final chain. */
+const CANONICAL = { deposits: DEPOSITS, payments: [...DEPOSITS, "7", "119", "128"] }
+
+/** The amounts that a consumer holds if it follows the guide, except that it does not look out for repeats. */
+const heldAfter = (items: ReadonlyArray<StreamItem>): Array<string> => {
+  let held: Array<Extract<StreamItem, { readonly id: string }>> = []
+  for (const item of items) {
+    if (item.type === "reset") held = held.filter(({ block }) => block <= item.after)
+    else if (item.type === "retracted") held = held.filter(({ id }) => id !== item.id)
+    else held.push(item)
+  }
+  return held.map(({ amount }) => amount)
+}
+
+const withoutPosition = (item: StreamItem) => ({ ...item, position: null })
+
+for (const { name, engine, isRestored, open } of ORIGINS)
+  describe(`the exchange of ${release}, from its ${name}`, { tags: [engine] }, () => {
+    const recording = recordingOf(release, engine)
+    const { before } = recording
+    // After a loss, a consumer may also have read what 0.13.0 stored after its backup.
+    const saved = isRestored ? recording.streams! : before.streams!
+
+    const run = Effect.gen(function* () {
+      const replays = isRestored ? { withRound: SINKS_WITH_DEAD_LETTERS } : { replaysOld: true }
+      const origin = yield* open(release)
+      const { exchange, after } = yield* continueExchange({ ...origin, ...replays, release, program: PROGRAM })
+      return { ...after, resumed: yield* resumeStreams(exchange, saved), replayed: yield* replayByHand(exchange) }
+    })
+    let today: Effect.Success<typeof run>
 
     beforeAll(async () => {
-      const continued = Effect.flatMap(open, ({ database, variables }) =>
-        continueExchange(PROGRAM, database, variables, SINKS_WITH_DEAD_LETTERS),
-      )
-      today = await continued.pipe(Effect.scoped, Effect.runPromise)
+      today = await run.pipe(Effect.scoped, Effect.runPromise)
     })
 
-    it("keeps each dead match, and sends none of them in a round of automatic replays", () => {
-      const dead = before.deadLetters.filter(({ kind }) => kind === "MATCH")
-      assert.includeDeepMembers(today.deadLetters, dead)
-      for (const sink of ["ledger", "paused", "throttled"]) assert.sameMembers(today.sent[sink]!, UNREAD, sink)
-    })
+    declareSharedChecks(recording, () => today, DUE)
 
-    it("resends the retraction that had failed in an outage, and not one that was refused", () => {
-      assert.sameMembers(today.sent["flaky"]!, ["retracted", ...UNREAD])
-      assert.sameDeepMembers(today.deadLetters, released.deadLetters)
+    if (isRestored)
+      it("keeps each dead match through a round of automatic replays, and resends only the retractions of the outage", () => {
+        const dead = before.deadLetters.filter(({ kind }) => kind === "MATCH")
+        assert.includeDeepMembers(today.deadLetters, dead)
+        for (const sink of ["ledger", "paused", "throttled"]) assert.sameMembers(today.sent[sink]!, UNREAD, sink)
+        assert.sameMembers(today.sent["flaky"]!, [...RETRACTIONS, ...UNREAD])
+      })
+    else
+      it("replays each dead payment and retraction once by itself, except the payment that was refused with 422", () => {
+        for (const [sink, owed] of Object.entries(OWED))
+          assert.sameMembers(today.sent[sink]!, [...owed, ...UNREAD], sink)
+        assert.sameDeepMembers(today.deadLetters, recording.after.deadLetters)
+      })
+
+    it("has sent each dead payment once when the operator has replayed the rest, and no retracted one", () => {
+      for (const [sink, owed] of Object.entries({ ...OWED, ledger: [...OWED.ledger, "4"] }))
+        assert.sameMembers(today.replayed.sent[sink]!, [...owed, ...UNREAD], sink)
     })
 
     it("sends a durable sink its backlog once, in order", () => {
-      assert.deepStrictEqual(today.sent["durable"], ["retracted", "108", "109", ...DUE])
+      assert.deepStrictEqual(today.sent["durable"], [...RETRACTIONS, "6", "108", "109", ...DUE])
     })
 
-    it("completes the gate with the hits that it held", () => {
-      assert.isEmpty(before.sent["bursts"])
-      assert.deepStrictEqual(today.sent["bursts"], ["1", "2", "3", "4", "5", "108", "110", "111", "116", "117"])
+    it("gives the wallets only the later payments to the addresses that have moved", () => {
+      assert.deepStrictEqual(today.sent["treasury"], ["119", "128"])
     })
 
-    it("credits each waiting deposit once, by the lists of its block, and no other again", () => {
-      const credits = ({ entries }: { entries: Array<string> }) =>
-        entries.filter((text) => /^credit|^revert/.test(text))
-      assert.sameMembers(credits(today), [...credits(before), ...DUE.map((amount) => `credit ${amount}`)])
-      assert.deepStrictEqual(today.sent["treasury"], ["119"])
+    it("leaves the parked payouts to the operator, also the reward of a deposit that has returned", () => {
+      const { parked, called } = today.beforeResolving
+      assert.sameMembers(parked, ["parked-paid", "parked-unpaid", "reward-6"])
+      // The network reads on meanwhile, so the rewards of some new deposits may have been paid.
+      const older = called.filter((id) => !DUE.some((amount) => id === `reward-${amount}`))
+      assert.sameMembers(older, ["in-flight", "failed-once", "unsent"])
     })
 
-    it("calls the bank once for each payout that is due, and for no other", () => {
-      const due = ["in-flight", "failed-once", "unsent", "parked-unpaid", ...DUE.map((amount) => `reward-${amount}`)]
-      const calls = Object.entries(today.keys).flatMap(([id, keys]) => keys.map(() => id))
-      assert.sameMembers(calls, due)
-    })
-
-    it("keeps the key of each payout that 0.12.0 had begun or queued", () => {
-      for (const id of ["in-flight", "failed-once"]) assert.deepStrictEqual(today.keys[id], before.keys[id], id)
-      // After its backup, 0.12.0 went on and paid these.
-      for (const id of ["unsent", "parked-unpaid"]) assert.deepStrictEqual(today.keys[id], released.keys[id], id)
-    })
-
-    it("leaves the parked payouts to the operator", () => {
-      assert.sameMembers(today.beforeResolving.parked, ["parked-paid", "parked-unpaid"])
-      assert.sameMembers(today.beforeResolving.called, ["in-flight", "failed-once", "unsent"])
-    })
-
-    it("reserves and settles each payout once, also one that is requested again", () => {
-      const paid = ["finished", "in-flight", "failed-once", "unsent", "parked-paid", "parked-unpaid"]
-      assert.sameMembers(
-        today.entries.filter((text) => !/^credit|^revert/.test(text)),
-        [...paid.flatMap((id) => [`reserved ${id}`, `paid ${id}`]), "reserved refused", "rejected refused"],
-      )
+    it.each(STREAMS)("continues the Stream of %s from each saved position, without a hole or a double", (stream) => {
+      assert.isNotEmpty(saved[stream])
+      for (const [i, items] of today.resumed[stream].entries()) {
+        const all = [...saved[stream].slice(0, i + 1), ...items]
+        assert.sameMembers(heldAfter(all), CANONICAL[stream], `after item ${i}`)
+        if (!isRestored)
+          assert.deepStrictEqual(all.map(withoutPosition), recording.streams![stream].map(withoutPosition))
+      }
     })
   })

@@ -1,12 +1,12 @@
 /*
- * An exchange as the guides of 0.12.0 build it, which runs as a process on that release or on today's code.
+ * An exchange as the guides build it, which runs as a process on 0.12.0, on 0.13.0 or on today's code.
  * It writes through `em` on SQLite, and through a client on PostgreSQL. Its books only add entries, so that nothing hides
  * a write that is repeated. It imports no other file, because record.ts copies it into the release.
  */
 import { createServer, type IncomingMessage } from "node:http"
 import { defineEntity, type EntityManager, p } from "@mikro-orm/core"
 import { Action, Blockwatcher, EventStore, EventType, fromPg, layerPostgres, layerSqlite } from "blockwatcher"
-import { Provider, ProviderRefused, Schema } from "blockwatcher"
+import { Provider, ProviderRefused, Schema, StalePosition } from "blockwatcher"
 import evmRpc, { evmDeposits, evmEvent } from "blockwatcher/plugins/evm-rpc"
 import webhook from "blockwatcher/plugins/webhook"
 import { GraphqlServer } from "blockwatcher/server"
@@ -26,6 +26,15 @@ export interface Settings {
   /** How many deliveries the sink `throttled` makes in an hour. */
   readonly throttle: number
 }
+
+/** The names of the program's Streams. 0.12.0 can run only the first. */
+export type StreamName = "deposits" | "payments"
+
+/** What a Stream yields, or else the block after which it says to undo everything. */
+export type StreamItem = { readonly position: string } & (
+  | { readonly type: "match" | "retracted"; readonly id: string; readonly amount: string; readonly block: number }
+  | { readonly type: "reset"; readonly after: number }
+)
 
 const { database, bank, port, token, lists, watched, throttle }: Settings = JSON.parse(process.env["SETTINGS"]!)
 const HOUR_MS = 3_600_000
@@ -184,11 +193,34 @@ const runtime = await Blockwatcher.start({
   settings: { drainTimeoutMs: 500 },
 })
 
-/** `POST /METHOD/CUSTOMER/ID` requests a withdrawal, and `GET /` returns the entries. */
+/** Reads a Stream up to the payment of an amount, as the guide to consuming matches does. */
+const readStream = async (name: StreamName, last: string, after?: string): Promise<Array<StreamItem>> => {
+  const items: Array<StreamItem> = []
+  try {
+    const stream = runtime.feed.stream(name === "deposits" ? deposits : [deposits, income], {
+      from: "beginning",
+      after,
+    })
+    for await (const { type, id, position, cursor, event } of stream) {
+      const amount = String(event.payment.amount)
+      items.push({ type, id, position, amount, block: cursor.primary })
+      if (amount === last) break
+    }
+    return items
+  } catch (error) {
+    if (!(error instanceof StalePosition) || error.resume === undefined) throw error
+    const reset = { type: "reset", after: error.resets![0]!.after.primary, position: error.resume } as const
+    return [...items, reset, ...(await readStream(name, last, error.resume))]
+  }
+}
+
+/** `POST /METHOD/CUSTOMER/ID` requests a withdrawal, `GET /` returns the entries, and `GET /STREAM/AMOUNT[/POSITION]` items. */
 const route = async ({ method: verb, url }: IncomingMessage) => {
+  const path = url!.split("/").slice(1).map(decodeURIComponent)
+  if (verb === "GET" && url !== "/") return readStream(path[0] as StreamName, path[1]!, path[2])
   if (verb === "GET")
     return pool ? (await pool.query("table entries")).rows : await runtime.orm.em.fork().findAll(Entry)
-  const [, method, customer, id] = url!.split("/")
+  const [method, customer, id] = path
   const payout = Schema.decodeUnknownSync(Payout)({ id, customer, amount: 60n, method })
   return runtime.emit(Requested, payout, { key: payout.id, samePayload: true })
 }

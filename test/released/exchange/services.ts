@@ -9,7 +9,8 @@ import { type Answer, respond, startReceiver } from "../../support/receiver.ts"
 import { wait, waitFor } from "../../support/wait.ts"
 import { startNode, TOKEN } from "../chain.ts"
 import { bodyOf, PATIENCE_MS, startReceivers } from "../receivers.ts"
-import type { Settings } from "./program.ts"
+import { isSince, type Release } from "../releases.ts"
+import type { Settings, StreamItem, StreamName } from "./program.ts"
 import { ALICE, TRANSFERS } from "./transfers.ts"
 
 export const PROGRAM = join(import.meta.dirname, "program.ts")
@@ -18,6 +19,14 @@ const SINKS = ["ledger", "durable", "flaky", "paused", "throttled", "treasury", 
 
 /** The recording begins just after its blocks were mined. The upgrade follows while the bank still knows its keys. */
 export const DATES = { genesis: "2026-01-01T00:00Z", recording: "2026-01-01T00:01Z", upgrade: "2026-01-01T02:00Z" }
+
+const secondsOf = (date: string) => Date.parse(date) / 1000
+
+/** 0.13.0 compares the times of blocks with those of list changes. Block 26 is the last before the recording. */
+const timeOf = (release: Release, block: number) => {
+  if (!isSince(release, "0.13.0")) return secondsOf(DATES.genesis) + block
+  return block <= 26 ? secondsOf(DATES.recording) - 26 + block : secondsOf(DATES.upgrade) - 38 + block
+}
 
 /** The variables that make a process's clock run from a date, so that recorded rows never outlive their retention. */
 const clockFrom = (date: string) => {
@@ -47,7 +56,7 @@ interface ActionDelivery {
   readonly action: string
   readonly state: string
   readonly code: string | null
-  readonly event: { readonly payload: { readonly id?: string } }
+  readonly event: { readonly payload: { readonly id?: string; readonly amount?: string } }
 }
 
 type DeadLetter = Readonly<Record<"id" | "sink" | "kind" | "matchId" | "reason", string>>
@@ -59,6 +68,7 @@ export const itemsIn = (body: any): Array<string> =>
   body.type === "retracted" ? ["retracted"] : (body.matches ?? [body]).map(({ event }: any) => event.args.value)
 
 interface Options extends Pick<Settings, "database" | "lists" | "throttle"> {
+  readonly release: Release
   readonly program: string
   readonly chain: ReadonlyArray<number>
   readonly variables: Variables
@@ -67,8 +77,8 @@ interface Options extends Pick<Settings, "database" | "lists" | "throttle"> {
 }
 
 export const startExchange = Effect.fnUntraced(function* (options: Options) {
-  const { program, database, lists, throttle, chain, variables, bankAnswers = {} } = options
-  const node = yield* startNode(chain, { transfers: TRANSFERS, genesisTime: Date.parse(DATES.genesis) / 1000 })
+  const { release, program, database, lists, throttle, chain, variables, bankAnswers = {} } = options
+  const node = yield* startNode(chain, { transfers: TRANSFERS, timeOf: (block) => timeOf(release, block) })
   const { receiver, secrets, newDeliveries } = yield* startReceivers(SINKS.map((id) => ({ id })))
   const bank = yield* startReceiver()
   const payoutIn = (body: Buffer): string => JSON.parse(String(body)).id
@@ -124,6 +134,9 @@ export const startExchange = Effect.fnUntraced(function* (options: Options) {
     stop,
     look,
     withdraw: (method: "bank" | "wire", customer: string, id: string) => request("POST", `${method}/${customer}/${id}`),
+    /** Reads a Stream from its beginning or after a position, up to the payment of an amount. */
+    readStream: (name: StreamName, last: string, ...after: [position?: string]): Effect.Effect<Array<StreamItem>> =>
+      request("GET", [name, last, ...after].map((part) => encodeURIComponent(part!)).join("/")),
     until: (what: string, holds: (state: Effect.Success<typeof look>) => boolean) =>
       waitFor(what, look, holds, PATIENCE_MS),
   }

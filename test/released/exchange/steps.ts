@@ -1,18 +1,42 @@
-/* What 0.12.0 leaves in the database of program.ts, and how the exchange continues from there. */
+/* What a release leaves in the database of program.ts, and how the exchange continues from there. */
 import assert from "node:assert/strict"
 import { Effect } from "effect"
 import { respond } from "../../support/receiver.ts"
 import { waitFor } from "../../support/wait.ts"
 import { PATIENCE_MS } from "../receivers.ts"
+import { isSince, type Release } from "../releases.ts"
+import type { StreamItem, StreamName } from "./program.ts"
 import { type Exchange, itemsIn, startExchange, type State, type Variables } from "./services.ts"
-import { ALICE, BOB, CAROL, DAVE, ERIN, finalChain, firstChain, FRANK, HOT_WALLET, OLD_WALLET } from "./transfers.ts"
+import { ALICE, BOB, CAROL, COLD_WALLET, DAVE, ERIN, finalChain, firstChain, FRANK } from "./transfers.ts"
+import { GRACE, HEIDI, HOT_WALLET, IVAN, OLD_WALLET } from "./transfers.ts"
 
-const HEAD_AT_UPGRADE = 17
+/** The last head that the release sees. */
+const LAST_HEAD = 17
 
-/** The statuses with which the receiver of the sink `ledger` refuses these deposits, and the retraction of 8. */
+/** What differs since 0.13.0, whose node goes down while the chain grows and the lists change again. */
+const planOf = (release: Release) => {
+  const first = { customers: [ALICE, BOB, CAROL, DAVE, ERIN], wallets: [HOT_WALLET, OLD_WALLET] }
+  const last = { customers: [ALICE, BOB, FRANK], wallets: [HOT_WALLET, ERIN] }
+  if (!isSince(release, "0.13.0")) return { first, last, headAtUpgrade: LAST_HEAD, lastDeposit: 22 }
+  return {
+    first: { customers: [...first.customers, GRACE, HEIDI], wallets: [...first.wallets, COLD_WALLET] },
+    last: { customers: [...last.customers, IVAN], wallets: [...last.wallets, HEIDI] },
+    headAtUpgrade: 28,
+    lastDeposit: 30,
+  }
+}
+
+export const STREAMS = ["deposits", "payments"] as const
+
+export type Streams<A> = Readonly<Record<StreamName, A>>
+
+const forEachStream = <A>(read: (name: StreamName) => Effect.Effect<A>): Effect.Effect<Streams<A>> =>
+  Effect.all({ deposits: read("deposits"), payments: read("payments") })
+
+/** The statuses with which the receiver of the sink `ledger` refuses these deposits, and retractions. */
 const REFUSALS: Readonly<Record<string, number>> = { 2: 503, 3: 404, 4: 422, retracted: 404 }
 
-/** Each payout is named after the state in which 0.12.0 leaves it. These are the answers that lead there. */
+/** Each payout is named after the state in which the release leaves it. These are the answers that lead there. */
 const BANK_ANSWERS = {
   refused: respond(422, { body: "{}" }),
   "failed-once": respond(503),
@@ -21,14 +45,14 @@ const BANK_ANSWERS = {
   "in-flight": { kind: "hang" },
 } as const
 
-const fillDeposits = Effect.fnUntraced(function* ({ node, receiver, ask, until }: Exchange) {
+const fillDeposits = Effect.fnUntraced(function* (release: Release, { node, receiver, ask, until }: Exchange) {
   let down: ReadonlyArray<string> = []
   receiver.always(({ path, body }) => {
     if (down.includes(path)) return respond(503)
     return respond((path === "/ledger" && REFUSALS[itemsIn(JSON.parse(String(body)))[0]!]) || 200)
   })
   yield* ask(`mutation { pauseSink(id: "paused") { id } }`)
-  node.setChain(firstChain(HEAD_AT_UPGRADE - 1))
+  node.setChain(firstChain(release, LAST_HEAD - 1))
   yield* until(
     "six deposits are credited and rewarded",
     ({ block, behind, keys, unfinished }) =>
@@ -36,7 +60,7 @@ const fillDeposits = Effect.fnUntraced(function* ({ node, receiver, ask, until }
   )
 
   down = ["/durable", "/flaky"]
-  node.setChain(finalChain(HEAD_AT_UPGRADE))
+  node.setChain(finalChain(LAST_HEAD))
   yield* until(
     "8 is reverted, and two more deposits are credited and rewarded",
     ({ block, behind, keys, entries, unfinished }) =>
@@ -44,7 +68,7 @@ const fillDeposits = Effect.fnUntraced(function* ({ node, receiver, ask, until }
       behind.join() === "durable" &&
       entries.includes("revert 8") &&
       Object.keys(keys).length === 8 &&
-      unfinished.length === 0,
+      unfinished.map(({ code }) => code).join() === (isSince(release, "0.13.0") ? "returned" : ""),
   )
 })
 
@@ -57,6 +81,18 @@ const changeLists = ({ ask }: Exchange) =>
     oldWallet: changeList(id: "wallets", remove: ["${OLD_WALLET}"], afterHead: true) { id }
   }`)
 
+/** The release cannot learn the chain's head at these changes. It would refuse `moveTo`, so the move takes two. */
+const changeListsInOutage = Effect.fnUntraced(function* ({ node, ask }: Exchange) {
+  node.goDown()
+  yield* ask(`mutation {
+    grace: changeList(id: "customers", remove: ["${GRACE}"]) { id }
+    heidi: changeList(id: "customers", remove: ["${HEIDI}"]) { id }
+    heidiJoins: changeList(id: "wallets", add: ["${HEIDI}"]) { id }
+    ivan: changeList(id: "customers", add: ["${IVAN}"]) { id }
+    coldWallet: changeList(id: "wallets", remove: ["${COLD_WALLET}"]) { id }
+  }`)
+})
+
 const fillPayouts = Effect.fnUntraced(function* ({ withdraw, until }: Exchange) {
   for (const id of ["finished", "refused", "failed-once", "in-flight"]) yield* withdraw("bank", id, id)
   for (const id of ["parked-paid", "parked-unpaid"]) yield* withdraw("wire", id, id)
@@ -64,7 +100,10 @@ const fillPayouts = Effect.fnUntraced(function* ({ withdraw, until }: Exchange) 
   // It waits behind the unanswered call, which is for the same customer.
   yield* withdraw("bank", "in-flight", "unsent")
   return yield* until("each payout is in its state", ({ unfinished, keys, entries }) => {
-    const states = unfinished.map(({ state }) => state).toSorted()
+    const states = unfinished
+      .filter(({ action }) => action !== "reward")
+      .map(({ state }) => state)
+      .toSorted()
     const isQueued = "failed-once" in keys && entries.includes("reserved unsent")
     return isQueued && states.join() === "PARKED,PARKED,RUNNING,WAITING,WAITING"
   })
@@ -72,26 +111,31 @@ const fillPayouts = Effect.fnUntraced(function* ({ withdraw, until }: Exchange) 
 
 /** Fills an empty database, and runs `backUp` just before the program stops. Only the release runs this. */
 export const fillExchange = Effect.fnUntraced(function* (
+  release: Release,
   program: string,
   database: string,
   variables: Variables,
   backUp: Effect.Effect<unknown>,
 ) {
   const exchange = yield* startExchange({
+    release,
     program,
     database,
     variables,
-    chain: firstChain(6),
-    lists: { customers: [ALICE, BOB, CAROL, DAVE, ERIN], wallets: [HOT_WALLET, OLD_WALLET] },
+    chain: firstChain(release, 6),
+    lists: planOf(release).first,
     throttle: 3,
     bankAnswers: BANK_ANSWERS,
   })
-  yield* fillDeposits(exchange)
+  yield* fillDeposits(release, exchange)
   yield* changeLists(exchange)
+  const isLater = isSince(release, "0.13.0")
+  if (isLater) yield* changeListsInOutage(exchange)
+  const streams = isLater ? yield* forEachStream((name) => exchange.readStream(name, "111")) : undefined
   const { entries, keys, sent, deadLetters } = yield* fillPayouts(exchange)
   yield* backUp
   assert.equal(yield* exchange.stop, 0)
-  return { entries, keys, sent, deadLetters }
+  return { entries, keys, sent, deadLetters, streams }
 }, Effect.scoped)
 
 /** Waits for a state. Meanwhile it retries what a restore parks, which happens only when a delivery's turn comes. */
@@ -103,78 +147,108 @@ const retryUntil = ({ ask, look }: Exchange, what: string, holds: (state: State)
   return waitFor(what, Effect.andThen(retry, look), holds, PATIENCE_MS)
 }
 
-/** Lets the payouts run, and then tells the exchange which of the two wires the bank has paid. */
+/** Lets the payouts run, and then tells the exchange which of the parked ones the bank has paid. */
 const finishPayouts = Effect.fnUntraced(function* (exchange: Exchange) {
   yield* exchange.withdraw("bank", "finished", "finished")
-  const { unfinished: parked, keys } = yield* retryUntil(exchange, "only the wires are left", ({ unfinished }) =>
-    unfinished.every(({ code }) => code === "outcome_unknown"),
+  const { unfinished: parked, keys } = yield* retryUntil(exchange, "only parked payouts are left", ({ unfinished }) =>
+    unfinished.every(({ code }) => code === "outcome_unknown" || code === "returned"),
   )
-  for (const { id, event } of parked) {
+  for (const { id, code, event } of parked) {
     const outcome = event.payload.id === "parked-paid" ? "done: true, result: {}" : "done: false"
-    yield* exchange.ask(`mutation { resolveActionDelivery(id: "${id}", ${outcome}) { id } }`)
+    const decision =
+      code === "returned" ? `cancelActionDelivery(id: "${id}")` : `resolveActionDelivery(id: "${id}", ${outcome})`
+    yield* exchange.ask(`mutation { ${decision} { id } }`)
   }
   yield* retryUntil(exchange, "the wires are settled", ({ unfinished }) => unfinished.length === 0)
-  return { parked: parked.map(({ event }) => event.payload.id!), called: Object.keys(keys) }
+  const names = parked.map(({ event: { payload } }) => payload.id ?? `reward-${payload.amount}`)
+  return { parked: names, called: Object.keys(keys) }
 })
 
-/** Has the receivers of these sinks answer 404 to the first attempt at the last deposit. */
-const refuseLastDepositOnce = ({ receiver }: Exchange, sinks: ReadonlyArray<string>) => {
+/** Has the receivers of these sinks answer 404 to the first attempt at a deposit. */
+const refuseOnce = ({ receiver }: Exchange, amount: string, sinks: ReadonlyArray<string>) => {
   const refusing = new Set(sinks)
   receiver.always(({ path, body }) => {
-    const isLastDeposit = itemsIn(JSON.parse(String(body))).includes("122")
-    return respond(isLastDeposit && refusing.delete(path.slice(1)) ? 404 : 200)
+    const isRefused = itemsIn(JSON.parse(String(body))).includes(amount)
+    return respond(isRefused && refusing.delete(path.slice(1)) ? 404 : 200)
   })
 }
 
-/**
- * Continues from a recorded database, with a bank and receivers that accept everything. The release runs this too.
- *
- * @param withRound sinks that get the last deposit only by an automatic replay, which the release lacks. Their older dead
- * letters have had their turn by then.
- */
-export const continueExchange = Effect.fnUntraced(function* (
-  program: string,
-  database: string,
-  variables: Variables,
-  withRound: ReadonlyArray<string> = [],
-) {
-  const exchange = yield* startExchange({
-    program,
-    database,
-    variables,
-    chain: finalChain(HEAD_AT_UPGRADE),
-    // The program now declares the addresses as `changeList` has left them.
-    lists: { customers: [ALICE, BOB, FRANK], wallets: [HOT_WALLET, ERIN] },
-    throttle: 100,
-  })
+export const SINKS_WITH_DEAD_LETTERS = ["ledger", "flaky", "paused", "throttled"]
+
+/** The deposit that `ledger` has refused with 422, and the two retracted ones of each of `paused` and `throttled`. */
+const NEVER_REPLAYED = 5
+
+interface Continuation {
+  readonly release: Release
+  readonly program: string
+  readonly database: string
+  readonly variables: Variables
+  /**
+   * Sinks that get the last deposit only by an automatic replay, which 0.12.0 lacks. Their older dead letters have had
+   * their turn by then.
+   */
+  readonly withRound?: ReadonlyArray<string>
+  /** Set if the release's dead letters are replayed automatically. */
+  readonly replaysOld?: boolean
+}
+
+/** Continues from a recorded database, with a bank and receivers that accept everything. The release runs this too. */
+export const continueExchange = Effect.fnUntraced(function* (options: Continuation) {
+  const { withRound = [], replaysOld = false } = options
+  const { last: lists, headAtUpgrade, lastDeposit } = planOf(options.release)
+  const lastAmount = String(100 + lastDeposit)
+  // The program now declares the addresses as `changeList` has left them.
+  const exchange = yield* startExchange({ ...options, chain: finalChain(headAtUpgrade), lists, throttle: 100 })
   const { node, ask, until } = exchange
   const beforeResolving = yield* finishPayouts(exchange)
 
   yield* ask(`mutation { resumeSink(id: "paused") { id } }`)
   const resent = yield* until("the retraction is resent", ({ sent }) => sent["flaky"]!.includes("retracted"))
   const oldLetters = new Set(resent.deadLetters.map(({ id }) => id))
-  refuseLastDepositOnce(exchange, withRound)
-  node.setChain(finalChain(30))
-  yield* until("all blocks are read", ({ block }) => block === 24)
+  refuseOnce(exchange, lastAmount, withRound)
+  // The action waits for 8 confirmations, and the network for 6.
+  node.setChain(finalChain(lastDeposit + 8))
+  yield* until("all blocks are read", ({ block }) => block === lastDeposit + 2)
 
-  // Reads the deposits that 0.12.0 has credited once more.
+  // Reads the deposits that the release has credited once more.
   const monitor = `id: "eth-customers-tokens"`
   yield* ask(`mutation { backfillMonitor(${monitor}, from: 1, to: 9, sinks: ["actions"]) { id } }`)
   const backfill = ask(`{ monitor(${monitor}) { backfill { state } } }`)
   yield* waitFor("the backfill is done", backfill, (data) => data.monitor.backfill.state === "DONE", PATIENCE_MS)
 
-  yield* retryUntil(exchange, "the last deposit is rewarded", ({ keys }) => "reward-122" in keys)
+  yield* retryUntil(exchange, "the last deposit is rewarded", ({ keys }) => `reward-${lastAmount}` in keys)
   const { entries, keys, sent, deadLetters } = yield* retryUntil(
     exchange,
     "all is delivered",
     ({ behind, unfinished, deadLetters }) =>
-      behind.length === 0 && unfinished.length === 0 && deadLetters.every(({ id }) => oldLetters.has(id)),
+      behind.length === 0 &&
+      unfinished.length === 0 &&
+      (!replaysOld || deadLetters.length <= NEVER_REPLAYED) &&
+      deadLetters.every(({ id }) => oldLetters.has(id)),
   )
-  return { beforeResolving, entries, keys, sent, deadLetters }
-}, Effect.scoped)
+  return { exchange, after: { beforeResolving, entries, keys, sent, deadLetters } }
+})
+
+/** Reads each Stream from its beginning to the last deposit of the exchange of 0.13.0. */
+export const readStreams = ({ readStream }: Exchange) => forEachStream((name) => readStream(name, "130"))
+
+/** Continues each Stream after each of its saved items, and returns what comes up to the last deposit. */
+export const resumeStreams = ({ readStream }: Exchange, saved: Streams<ReadonlyArray<StreamItem>>) =>
+  forEachStream((name) => Effect.forEach(saved[name], ({ position }) => readStream(name, "130", position)))
+
+/** Replays all dead letters, as an operator who has credited none of them by hand. */
+export const replayByHand = Effect.fnUntraced(function* ({ ask, until }: Exchange) {
+  for (const sink of SINKS_WITH_DEAD_LETTERS)
+    yield* ask(`mutation { offerRetractions(network: "eth", sink: "${sink}") }`)
+  yield* until("no retraction is dead", ({ deadLetters }) => deadLetters.every(({ kind }) => kind === "MATCH"))
+  yield* ask(`mutation { replayDeadLetters { delivered } }`)
+  return yield* until("all is delivered", ({ behind }) => behind.length === 0)
+})
 
 /** What `exchange-sqlite.json` and `exchange-postgres.json` hold. */
 export interface Recording {
   readonly before: Effect.Success<ReturnType<typeof fillExchange>>
-  readonly after: Effect.Success<ReturnType<typeof continueExchange>>
+  readonly after: Effect.Success<ReturnType<typeof continueExchange>>["after"]
+  /** Since 0.13.0, all items of each Stream in the end. */
+  readonly streams?: Streams<ReadonlyArray<StreamItem>>
 }
