@@ -81,5 +81,6 @@ export const readAddress = Effect.fnUntraced(function* (url: Option.Option<strin
   const port = (yield* read("PORT", parseInteger(0, 65_535))) ?? Number(VARIABLES.PORT.byDefault)
   if (port === 0) problems.push("BLOCKWATCHER_PORT is 0, so only the server knows its port: pass --url")
   if (problems.length > 0) return yield* new EnvironmentRefused({ problems })
-  return yield* addressAt(`http://${reachable(host)}:${port}/graphql`, token)
+  const endpoint = `http://${reachable(host)}:${port}/graphql`
+  return withToken ? yield* addressAt(endpoint, token) : { url: endpoint, token }
 })

@@ -63,7 +63,8 @@ it.live("behind nginx with only proxy_pass, a caller without a token can neither
       const token = readFileSync(fileOf(home, server.url), "utf8").trim()
       assert.notInclude(await (await fetch(url, { headers: { accept: "text/html" } })).text(), token)
       assert.deepStrictEqual((await graphql(url, "{ sinks { id } }", {}, bearer(token))).data, { sinks: [] })
-      assert.deepStrictEqual((await transports.graphiql(`${origin}/ws/graphql`, token, { query: ME })).data, ADMIN)
+      const { data } = await transports.graphiql(`${origin}/ws/graphql`, token, { query: change })
+      assert.deepStrictEqual(data, { putSink: { id: "theirs" } })
     })
   }),
 )

@@ -21,7 +21,7 @@ export const bearer = (token: string) => ({ authorization: `Bearer ${token}` })
 
 /** The server's URL. Its engine comes from the context. */
 export const serve = (options: Partial<GraphqlServerOptions>) =>
-  Layer.build(GraphqlServer.layer({ host: "127.0.0.1", port: 0, token: null, closeTimeoutMs: 1_000, ...options })).pipe(
+  Layer.build(GraphqlServer.layer({ host: "127.0.0.1", port: 0, open: true, closeTimeoutMs: 1_000, ...options })).pipe(
     Effect.map((built) => Context.get(built, GraphqlServer).url),
   )
 

@@ -90,7 +90,7 @@ export const setUp = Effect.gen(function* () {
         ...options,
       })
       const serve = Effect.gen(function* () {
-        const layer = GraphqlServer.layer({ host: "127.0.0.1", port: 0, token: null, closeTimeoutMs: 100 })
+        const layer = GraphqlServer.layer({ host: "127.0.0.1", port: 0, open: true, closeTimeoutMs: 100 })
         const { url } = Context.get(yield* Effect.provideContext(Layer.build(layer), runtime), GraphqlServer)
         return (query: string, variables = {}) => Effect.promise(() => graphqlData(url, query, variables))
       })
