@@ -27,7 +27,7 @@ const OTHER_INPUTS = [
   "core/model/matching-keys.ts",
   "core/model/wait-order.ts",
   "server/console/loss.ts",
-  "server/http/graphiql-token-key.ts",
+  "server/http/browser-session.ts",
   "package.json",
   "package-lock.json",
 ]

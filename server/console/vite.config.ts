@@ -1,5 +1,6 @@
 import { readFileSync } from "node:fs"
 import { defineConfig, type Plugin } from "vite"
+import { SESSION_SCRIPT } from "../http/browser-session.ts"
 
 const FONT_LICENSE = new URL(import.meta.resolve("@fontsource-variable/inter/LICENSE"))
 
@@ -11,12 +12,17 @@ const fontLicense: Plugin = {
   },
 }
 
+const sessionScript: Plugin = {
+  name: "session-script",
+  transformIndexHtml: (page) => page.replace("SESSION_SCRIPT", () => SESSION_SCRIPT),
+}
+
 export default defineConfig({
   root: `${import.meta.dirname}/app`,
   // Relative, so that the page works under any path prefix.
   base: "./",
   logLevel: "warn",
-  plugins: [fontLicense],
+  plugins: [fontLicense, sessionScript],
   build: {
     // The CSP allows no data: URLs.
     assetsInlineLimit: 0,

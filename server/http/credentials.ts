@@ -9,7 +9,7 @@ import { hasScope } from "../access/caller.ts"
 import type { Refusal } from "./reply.ts"
 
 /** The header in which a page sends `Bearer …`, or `none` before its user has entered a token. */
-export const PAGE_AUTHORIZATION = "blockwatcher-authorization"
+const PAGE_AUTHORIZATION = "blockwatcher-authorization"
 
 export const hasBasic = ({ authorization = "" }: IncomingHttpHeaders): boolean => /^basic /i.test(authorization)
 

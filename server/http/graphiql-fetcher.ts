@@ -4,25 +4,25 @@
  * Yoga's own fetcher ignores the server's warnings, which arrive as pings. After a lost connection it either subscribes again
  * from the present, which hides a gap, or replaces the last position by a DOM event. The page does not expose its client.
  */
-import { PAGE_AUTHORIZATION } from "./credentials.ts"
 
-/** Defines `makeFetcher(withToken, isBehindBasic)`, which returns GraphiQL's `fetcher`. */
+/** Defines `makeFetcher(token)`, which returns GraphiQL's `fetcher`. `token` is the result of `keepToken`. */
 export const FETCHER_SCRIPT = `<script>
-const makeFetcher = (withToken, isBehindBasic) => {
+const makeFetcher = ({ withToken, onOutcome }) => {
   // The page's own path also holds behind a proxy with a prefix.
   const endpoint = location.origin + location.pathname
 
-  const besideBasic = ({ authorization = "none", ...others }) => ({ ...others, "${PAGE_AUTHORIZATION}": authorization })
-  const post = async (operation, headers) => {
+  const post = async (operation, { authorization = null, ...headers }) => {
     const response = await fetch(endpoint, {
       method: "POST",
       headers: {
         accept: "application/graphql-response+json, application/json",
         "content-type": "application/json",
-        ...(isBehindBasic ? besideBasic(headers) : headers),
+        ...headers,
+        ...session.credentials(authorization),
       },
       body: JSON.stringify(operation),
     })
+    onOutcome(response.ok)
     return response.json()
   }
 
@@ -41,6 +41,7 @@ const makeFetcher = (withToken, isBehindBasic) => {
     }
     const end = (errors) => {
       unsubscribe()
+      onOutcome(errors === undefined)
       if (errors !== undefined) observer.next({ errors })
       observer.complete()
     }

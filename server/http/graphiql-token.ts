@@ -3,21 +3,28 @@
  *
  * GraphiQL has headers for each tab, stores them with its tabs and its history, and asks for the schema before anyone could
  * enter a token. So this script saves only the token that was entered last, and gives it to every tab without one of its
- * own. A notice shows that there is a token, and its button forgets it. Signing out of the console does the same.
+ * own. Without one, they get the token of the browser's session. A notice shows that the open tab's token works, and its
+ * button signs the browser out.
+ *
+ * A server without tokens gets this script too, because it may be restarted with one while the page is open.
  */
-import { GRAPHIQL_TOKEN_KEY } from "./graphiql-token-key.ts"
+import { GRAPHIQL_TOKEN_KEY } from "./browser-session.ts"
 
 const PLACEHOLDER = "Bearer <the API token>"
 
 /** The headers with which each tab starts on a server that needs a token. */
 export const TOKEN_HEADERS = JSON.stringify({ authorization: PLACEHOLDER }, null, 2)
 
-/** Defines `keepToken()`, which returns GraphiQL's options, and a function that adds the token to a tab's headers. */
+/** Defines `keepToken(needsToken)`, which resolves to GraphiQL's options and the functions that its fetcher calls. */
 export const TOKEN_SCRIPT = `<style>
-#token{position:fixed;left:76px;bottom:24px;z-index:9;padding:8px 12px;border-radius:8px;background:#3b4b68;color:#fff;font:14px Roboto,sans-serif}
-#token button{margin-left:12px;font:inherit;cursor:pointer}
+#notices{position:fixed;left:76px;bottom:24px;z-index:9;max-width:min(440px,100vw - 120px);color:#fff;font:14px Roboto,sans-serif;pointer-events:none}
+#notices>div{margin-top:8px;padding:8px 12px;border-radius:8px;background:#3b4b68}
+#notices>div:empty{display:none}
+#token button{margin-left:12px;font:inherit;cursor:pointer;pointer-events:auto}
 </style><script>
-const keepToken = () => {
+const keepToken = async (needsToken) => {
+  const NO_TOKEN =
+    "GraphiQL needs a token. Open the link that the server printed at its start, or enter a token under Headers."
   const KEY = ${JSON.stringify(GRAPHIQL_TOKEN_KEY)}
   const PLACEHOLDER = ${JSON.stringify(PLACEHOLDER)}
   const isToken = (value) => typeof value === "string" && value !== "" && value !== PLACEHOLDER
@@ -31,70 +38,110 @@ const keepToken = () => {
     if (!["graphiql:tabState", "graphiql:queries", "graphiql:favorites"].includes(key)) return text
     return JSON.stringify(JSON.parse(text), (name, value) => (name === "headers" ? withoutToken(value) : value))
   }
-  const storedKeys = () => Object.keys(localStorage).filter((key) => key.startsWith("graphiql:"))
+  const stored = session.storage
+  const storedKeys = () => Object.keys(stored).filter((key) => key.startsWith("graphiql:"))
   const storage = {
-    getItem: (key) => localStorage.getItem(key),
-    setItem: (key, text) => localStorage.setItem(key, cleaned(key, text)),
-    removeItem: (key) => localStorage.removeItem(key),
+    getItem: (key) => stored[key] ?? null,
+    setItem: (key, text) => void (stored[key] = cleaned(key, text)),
+    removeItem: (key) => void delete stored[key],
     clear: () => storedKeys().forEach(storage.removeItem),
   }
   // The browser may hold copies from a page that did not clean them.
   for (const key of storedKeys()) storage.setItem(key, storage.getItem(key))
 
-  const mayStore = () => localStorage.getItem("graphiql:shouldPersistHeaders") !== "false"
-  if (!mayStore()) localStorage.removeItem(KEY)
-  let shared = localStorage.getItem(KEY)
+  const element = (tag, properties) => Object.assign(document.createElement(tag), properties)
+  const notices = element("div", { id: "notices", role: "status" })
+  const advice = element("div")
+  const notice = element("div", { id: "token", hidden: true, textContent: "GraphiQL has your token." })
+  notice.append(element("button", { textContent: "Forget the token", onclick: session.signOut }))
+  notices.append(advice, notice)
+  document.body.append(notices)
+
+  let linkProblem = null
+  session.onLink((problem) => (linkProblem = problem))
+  await session.ready
+
+  const mayStore = () => storage.getItem("graphiql:shouldPersistHeaders") !== "false"
+  if (!mayStore()) storage.removeItem(KEY)
+  let entered = storage.getItem(KEY)
   const authorizationsOf = (tabs) => new Map(tabs.map(({ id, headers }) => [id, authorizationIn(headers)]))
   let authorizationOfTab = authorizationsOf(JSON.parse(storage.getItem("graphiql:tabState"))?.tabs ?? [])
+  let ofOpenTab
 
-  const notice = Object.assign(document.createElement("div"), { id: "token", role: "status" })
-  const forget = Object.assign(document.createElement("button"), { textContent: "Forget the token" })
-  notice.append("GraphiQL has your token.", forget)
-  document.body.append(notice)
-  const updateNotice = () => (notice.hidden = ![shared, ...authorizationOfTab.values()].some(isToken))
+  /** What a tab sends, given the value in its own headers. */
+  const authorizationFor = (own) => {
+    if (session.isOver()) return null
+    if (isToken(own)) return own
+    return entered ?? (session.token() === null ? null : "Bearer " + session.token())
+  }
+
+  let checks = 0
+  const updateNotice = async () => {
+    const check = ++checks
+    const authorization = authorizationFor(ofOpenTab)
+    const scope = authorization === null ? null : await session.scopeOf(authorization).catch(() => undefined)
+    if (check !== checks) return
+    notice.hidden = !scope
+    const lacksToken = needsToken && scope === null
+    advice.textContent = [needsToken && linkProblem, lacksToken && NO_TOKEN].filter(Boolean).join(" ")
+  }
   updateNotice()
 
-  // Loading the page again also takes the token out of the editors, and ends a subscription that runs with it.
-  forget.onclick = () => {
-    localStorage.removeItem(KEY)
-    location.reload()
-  }
-  addEventListener("storage", ({ key, newValue }) => key === KEY && newValue === null && location.reload())
-
   let timer
-  const loadSchemaSoon = () => {
+  let isSchemaOld = false
+  // It waits for a pause, because a token changes with each key that is typed.
+  const updateSoon = () => {
     clearTimeout(timer)
     timer = setTimeout(() => {
       const button = document.querySelector('button[aria-label^="Re-fetch GraphQL schema"]')
-      if (button.disabled) loadSchemaSoon()
-      else button.click()
+      if (isSchemaOld && button?.disabled !== false) return updateSoon()
+      if (isSchemaOld) button.click()
+      isSchemaOld = false
+      updateNotice()
     }, 300)
   }
 
-  const share = (authorization) => {
-    shared = isToken(authorization) ? authorization : null
-    if (shared !== null && mayStore()) localStorage.setItem(KEY, shared)
-    else localStorage.removeItem(KEY)
-    if (shared !== null) loadSchemaSoon()
+  const setEntered = (authorization) => {
+    entered = authorization
+    linkProblem = null
+    isSchemaOld = authorizationFor(ofOpenTab) !== null
+    updateSoon()
   }
+  const readEntered = () => setEntered(storage.getItem(KEY))
+  addEventListener("storage", ({ key }) => key === KEY && readEntered())
+  session.onChange(readEntered)
+  // Loading the page again takes older tokens out of the editors.
+  session.onLink((problem) => (problem === null ? location.reload() : updateNotice()))
 
-  // Only an edit counts. Opening another tab must not bring back that tab's older token.
-  const onTabChange = ({ tabs }) => {
+  const onTabChange = ({ tabs, activeTabIndex }) => {
+    if (session.isOver()) return
     const before = authorizationOfTab
+    const sentBefore = authorizationFor(ofOpenTab)
     authorizationOfTab = authorizationsOf(tabs)
+    ofOpenTab = authorizationOfTab.get(tabs[activeTabIndex].id)
     for (const [id, authorization] of authorizationOfTab) {
-      const isEdited = before.has(id) ? authorization !== before.get(id) : isToken(authorization)
-      if (isEdited) share(authorization)
+      // Only an edit counts. A tab without headers gets the placeholder when it is opened, which is none.
+      if (authorization === before.get(id) || (before.get(id) === undefined && !isToken(authorization))) continue
+      setEntered(isToken(authorization) ? authorization : null)
+      if (entered !== null && mayStore()) storage.setItem(KEY, entered)
+      else storage.removeItem(KEY)
     }
-    updateNotice()
+    if (authorizationFor(ofOpenTab) === sentBefore) return
+    notice.hidden = true
+    updateSoon()
   }
 
   const withToken = (given) => {
     const headers = new Headers(given)
-    if (shared !== null && !isToken(headers.get("authorization"))) headers.set("authorization", shared)
+    const authorization = authorizationFor(headers.get("authorization"))
+    if (authorization === null) headers.delete("authorization")
+    else headers.set("authorization", authorization)
     return Object.fromEntries(headers)
   }
 
-  return { options: { storage, onTabChange }, withToken }
+  // If an operation's outcome contradicts the notice, the server's tokens may have changed.
+  const onOutcome = (isAccepted) => isAccepted === notice.hidden && updateSoon()
+
+  return { options: { storage, onTabChange }, withToken, onOutcome }
 }
 </script>`

@@ -2,6 +2,7 @@ import type { IncomingMessage, ServerResponse } from "node:http"
 import { promisify } from "node:util"
 import { gzip } from "node:zlib"
 import { Clock, Effect } from "effect"
+import { SESSION_SCRIPT } from "./browser-session.ts"
 import { hasBasic } from "./credentials.ts"
 import { COUNTDOWN, COUNTDOWN_HEADER, ReorgSchedule } from "./graphiql-countdown.ts"
 import { EXAMPLES } from "./graphiql-examples.ts"
@@ -35,13 +36,13 @@ const TABS_STYLE = `<style>
 /** The call in Yoga's page that starts GraphiQL. Its options are JSON, so they cannot carry a function. */
 const START = "YogaGraphiQL.renderYogaGraphiQL("
 
-const startScript = (hasToken: boolean, isBehindBasic: boolean) => `<script>
-const start = (root, options) => {
-  const token = ${hasToken ? "keepToken()" : "{ withToken: (headers) => headers }"}
+const startScript = (hasToken: boolean) => `<script>
+const start = async (root, options) => {
+  const token = await keepToken(${hasToken})
   ${START}root, {
     ...options,
     ...token.options,
-    fetcher: makeFetcher(token.withToken, ${isBehindBasic}),
+    fetcher: makeFetcher(token),
     // Yoga's listener copies the editor's text into the URL, though it may hold a secret, or be too long for a request.
     onEditQuery: undefined,
   })
@@ -55,19 +56,20 @@ const render = async (
 ): Promise<{ readonly plain: Buffer; readonly gzipped: Buffer }> => {
   const { renderGraphiQL } = await import("@graphql-yoga/render-graphiql")
   const headers = hasToken ? TOKEN_HEADERS : null
-  const additions = [
-    TABS_STYLE,
-    isDevnet ? COUNTDOWN : "",
-    hasToken ? TOKEN_SCRIPT : "",
-    FETCHER_SCRIPT,
-    startScript(hasToken, isBehindBasic),
-  ]
+  const additions = [TABS_STYLE, isDevnet ? COUNTDOWN : "", TOKEN_SCRIPT, FETCHER_SCRIPT, startScript(hasToken)]
   const page = renderGraphiQL({
     title: "blockwatcher",
     ...(headers === null ? {} : { defaultHeaders: headers }),
     defaultTabs: EXAMPLES.map((query) => ({ query, headers })),
   })
-  const plain = Buffer.from(page.replace(START, "start(").replace("</head>", () => `${additions.join("")}</head>`))
+  // It comes first, so that a link's token leaves the address bar before the large page has arrived.
+  const session = `<meta name="behind-basic" content="${isBehindBasic}"><script>${SESSION_SCRIPT}</script>`
+  const plain = Buffer.from(
+    page
+      .replace(START, "start(")
+      .replace("<title>", () => `${session}<title>`)
+      .replace("</head>", () => `${additions.join("")}</head>`),
+  )
   return { plain, gzipped: await promisify(gzip)(plain) }
 }
 

@@ -16,7 +16,7 @@ let pongTimer: ReturnType<typeof setTimeout> | undefined
 
 const client = createClient({
   url: ENDPOINT.href.replace(/^http/, "ws"),
-  connectionParams: authorization,
+  connectionParams: () => ({ authorization: authorization() ?? undefined }),
   // The client would subscribe again with the old variables, so `follow` does it.
   retryAttempts: 0,
   keepAlive: PING_MS,

@@ -38,12 +38,6 @@ export class ApiError extends Error {
 const unreachable = (message: string, cause?: unknown) =>
   new ApiError({ message, extensions: { code: "UNREACHABLE" } }, { cause })
 
-/** The header with the token. Behind a host's HTTP Basic, the browser needs `authorization` for the host's password. */
-const credentials = (): Record<string, string> =>
-  document.querySelector("meta[name=behind-basic][content=true]") === null
-    ? authorization()
-    : { "blockwatcher-authorization": authorization()["authorization"] ?? "none" }
-
 /** Sends a query or mutation. It rejects with an `ApiError`, also for a partial result. */
 export const request = async <Result, Variables>(
   document: Document<Result, Variables>,
@@ -52,7 +46,7 @@ export const request = async <Result, Variables>(
 ): Promise<Result> => {
   const response = await fetch(ENDPOINT, {
     method: "POST",
-    headers: { "content-type": "application/json", ...credentials() },
+    headers: { "content-type": "application/json", ...session.credentials(authorization()) },
     body: JSON.stringify({ query: print(document), variables }),
     signal,
   }).catch((cause: unknown) => {

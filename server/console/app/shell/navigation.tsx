@@ -12,7 +12,6 @@ import { CallerContext, WithScope } from "./caller.tsx"
 import { Counts } from "./counts.tsx"
 import { Logo } from "./logo.tsx"
 import { paths } from "./paths.ts"
-import { signOut } from "./session.tsx"
 import { ThemeSelect } from "./theme.tsx"
 
 const ACTION_NAMES = graphql(`
@@ -84,7 +83,7 @@ export const Navigation = () => {
         <div className="row spread">
           {CONNECTION[useStore(connection)]}
           {hasToken() && (
-            <Button variant="quiet" onPress={signOut}>
+            <Button variant="quiet" onPress={session.signOut}>
               Sign out
             </Button>
           )}

@@ -1,13 +1,16 @@
 import { useQuery } from "@tanstack/react-query"
-import { type ReactNode, useState } from "react"
+import { type ReactNode, useEffect, useState } from "react"
 import { connection } from "../api/follow.ts"
 import { graphql } from "../api/graphql.ts"
-import { CALLER, queryClient } from "../api/queries.ts"
+import { CALLER, queryClient, refresh } from "../api/queries.ts"
 import { request } from "../api/request.ts"
-import { hasToken, setToken } from "../api/token.ts"
+import { Store, useStore } from "../api/store.ts"
+import { hasToken } from "../api/token.ts"
 import { Button } from "../ui/button.tsx"
 import { Checkbox, Form, TextField } from "../ui/fields.tsx"
 import { Loaded } from "../ui/loaded.tsx"
+import { Notice } from "../ui/notice.tsx"
+import { toast } from "../ui/toast.tsx"
 import { CallerContext } from "./caller.tsx"
 import { Logo } from "./logo.tsx"
 
@@ -29,13 +32,26 @@ const CHECK_MS = 15_000
 // The server closes the connection of a token that was removed.
 connection.subscribe(() => connection.get() === "lost" && void queryClient.invalidateQueries({ queryKey: CALLER }))
 
+/** Why the last sign-in link failed. */
+const linkProblem = new Store<string | null>(null)
+
+const readWithNewToken = () => {
+  linkProblem.set(null)
+  void queryClient.invalidateQueries({ queryKey: CALLER })
+  void refresh()
+}
+
+session.onChange(readWithNewToken)
+session.onLink((problem) => (problem === null ? readWithNewToken() : linkProblem.set(problem)))
+
 const SignIn = ({ isChecking, onToken }: { readonly isChecking: boolean; readonly onToken: () => void }) => {
   const [token, setText] = useState("")
   const [isRemembered, setRemembered] = useState(false)
   const [isEdited, setEdited] = useState(false)
+  const problem = useStore(linkProblem)
   const submit = () => {
     // A header can hold no other characters, and a paste can bring invisible ones.
-    setToken(
+    session.signIn(
       token
         .replace(/^\s*bearer\s/i, "")
         .replaceAll(/[^ -~]/g, "")
@@ -43,6 +59,7 @@ const SignIn = ({ isChecking, onToken }: { readonly isChecking: boolean; readonl
       isRemembered,
     )
     setEdited(false)
+    linkProblem.set(null)
     onToken()
   }
   return (
@@ -50,6 +67,7 @@ const SignIn = ({ isChecking, onToken }: { readonly isChecking: boolean; readonl
       <h1>
         <Logo />
       </h1>
+      {problem !== null && <Notice tone="bad">{problem}</Notice>}
       <Form onSubmit={submit}>
         <TextField
           label="API token"
@@ -68,28 +86,35 @@ const SignIn = ({ isChecking, onToken }: { readonly isChecking: boolean; readonl
           Sign in
         </Button>
       </Form>
+      <p className="muted">
+        If you have no token, open the link that the server printed at its start, or ask whoever runs the server.
+      </p>
     </main>
   )
-}
-
-/** Forgets the token and everything that it has read. */
-export const signOut = (): void => {
-  setToken(null)
-  location.reload()
 }
 
 /** Asks for a token if the server needs one, and provides the caller. */
 export const Session = ({ children }: { readonly children: ReactNode }) => {
   const query = useQuery({
     queryKey: CALLER,
-    queryFn: () =>
-      request(ME, {}, AbortSignal.timeout(CHECK_MS)).then(
+    queryFn: async () => {
+      await session.ready
+      return request(ME, {}, AbortSignal.timeout(CHECK_MS)).then(
         // A token with the scope subscribe can read none of the pages.
         ({ me }) => (me.scope === "SUBSCRIBE" ? null : me),
         (error) => (error.code === "UNAUTHENTICATED" ? null : Promise.reject(error)),
-      ),
+      )
+    },
     refetchInterval: ({ state }) => state.data !== null && (state.status === "error" ? 2_000 : CHECK_MS),
   })
+  const problem = useStore(linkProblem)
+  const isSignedIn = query.data != null
+  useEffect(() => {
+    if (problem === null || !isSignedIn) return
+    // A server without tokens needs no link.
+    if (hasToken()) toast(`${problem} You are still signed in.`, "bad")
+    linkProblem.set(null)
+  }, [problem, isSignedIn])
   if (query.data === null) {
     return (
       <SignIn isChecking={query.isFetching} onToken={() => void queryClient.refetchQueries({ queryKey: CALLER })} />
