@@ -157,3 +157,7 @@ export type ListDefinition = typeof ListDefinition.Type
 
 /** The `module` of a sink that is a function of the program is this prefix, followed by the sink's id. */
 export const FUNCTION_SINK_PREFIX = "host:"
+
+/** Whether a monitor's selector asks for the field `payment` in the way of the built-in sources. It needs no plugin. */
+export const asksForPayment = ({ selector: { include } }: MonitorDefinition): boolean =>
+  Array.isArray(include) && include.includes("payment")

@@ -51,6 +51,7 @@ const CHECKED = {
     deleteMonitor: DELETE,
     deleteSink: DELETE,
     resumeNetwork: [null, { endJournalGap: true }],
+    releaseHold: [{ reading: true, nothingLost: true }],
     rewindNetwork: REWIND,
     previewRewind: REWIND,
     recheckNetwork: [null, RANGE],

@@ -73,6 +73,8 @@ const OPERATIONS = {
     deleteNetwork: owner,
     pauseNetwork: { ...owner, audit: ["pauseNetwork", byId] },
     resumeNetwork: { ...owner, audit: ["resumeNetwork", (id, options) => ({ ...options, id })] },
+    hold: local,
+    releaseHold: { ...local, audit: ["releaseHold", (options) => ({ ...options })] },
     previewRewind: local,
     rewindNetwork: { ...owner, audit: ["rewindNetwork", (id, to, options) => ({ ...options, id, to })] },
     rechecks: local,

@@ -15,6 +15,7 @@ import type {
 } from "../definitions/views.ts"
 import type { Cursor } from "../model/cursor.ts"
 import type { JsonObject } from "../model/fields.ts"
+import type { Hold, Released, ReleaseOptions } from "../model/hold/hold.ts"
 import type { Message } from "../model/message.ts"
 import type { Match } from "../model/sink-event.ts"
 import type { Egress } from "../plugin/egress.ts"
@@ -146,8 +147,18 @@ export class Resources extends Context.Service<
        * pause the sink too. Actions keep running what is already queued for them.
        */
       readonly pauseNetwork: (id: string) => Change<NetworkView>
-      /** Resumes a paused network, or restarts a FAILED one. */
+      /** Resumes a paused network, or restarts a FAILED one. A network that is on hold waits for `releaseHold`. */
       readonly resumeNetwork: (id: string, options?: ResumeOptions) => Change<NetworkView>
+      /** What waits because the database is in doubt, as after a restore, with the steps that end it. Null if nothing does. */
+      readonly hold: Effect.Effect<Hold | null, StorageError>
+      /**
+       * Ends the hold. This is your statement that the books are right, because the runtime can neither read balances nor
+       * list a provider's payouts, so it is kept in the audit log. Never call it at every start.
+       *
+       * It fails with `Conflict`, and says what to do, if the database may be an old copy and `nothingLost` is not set. After
+       * a restore or failover, it also fails until the networks have rescanned, and the earlier deliveries are decided.
+       */
+      readonly releaseHold: (options?: ReleaseOptions) => Effect.Effect<Released, Conflict | StorageError>
       /**
        * Rolls back everything after a cursor, like a reorg: retracts the stored matches, then reads
        * again from there (or stays paused). The cursor must not be after the checkpoint. It may be before the start only

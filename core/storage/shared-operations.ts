@@ -5,6 +5,8 @@ import { auditOperations } from "./operations/audit.ts"
 import { commitOperations } from "./operations/commit.ts"
 import { faultAlertOperations } from "./operations/fault-alerts.ts"
 import { heldMatchOperations } from "./operations/held-matches.ts"
+import { holdOperations } from "./operations/holds.ts"
+import { copyOperations } from "./operations/copies.ts"
 import { incidentOperations } from "./operations/incidents.ts"
 import { deadLetterOperations } from "./operations/dead-letters.ts"
 import { deliveryOperations } from "./operations/deliveries.ts"
@@ -43,6 +45,8 @@ export const sharedOperations = (database: Database) => ({
   ...auditOperations(database),
   ...faultAlertOperations(database),
   ...heldMatchOperations(database),
+  ...holdOperations(database),
+  ...copyOperations(database),
   ...incidentOperations(database),
   ...rereadOperations(database),
   ...deliveryOperations(database),

@@ -8,6 +8,8 @@ import type { AnswerOperations } from "./operations/answers.ts"
 import type { AuditOperations } from "./operations/audit.ts"
 import type { FaultAlertOperations } from "./operations/fault-alerts.ts"
 import type { HeldMatchOperations } from "./operations/held-matches.ts"
+import type { HoldOperations } from "./operations/holds.ts"
+import type { CopyOperations } from "./operations/copies.ts"
 import type { IncidentOperations } from "./operations/incidents.ts"
 import type { ClusterStorage } from "./operations/cluster.ts"
 import type { DeadLetterOperations } from "./operations/dead-letters.ts"
@@ -72,6 +74,8 @@ export interface StorageOperations
     AuditOperations,
     FaultAlertOperations,
     HeldMatchOperations,
+    HoldOperations,
+    CopyOperations,
     IncidentOperations,
     RereadOperations,
     DeliveryOperations,

@@ -39,6 +39,8 @@ const MEANINGS: Readonly<Record<string, string>> = {
   gap: "a network has skipped blocks",
   gap_unsampled: "state was not read during a gap, so a loss or change that was undone within it raised no alarm",
   server_unreachable: "a server of the cluster does not answer",
+  on_hold:
+    "payouts or networks with a ledger wait for an operator, because the database is new or may have gone back in time",
   status_incomplete: "a part of the state could not be read, so faults may be missing",
   resource_left_over: "a resource still exists although you removed it from the seeds, or from a program's `resources`",
   network_paused: "a network is paused",

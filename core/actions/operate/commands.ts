@@ -44,7 +44,7 @@ const STEP = 200
 interface BulkCommands {
   /** Retries deliveries in these states, except those of unknown outcome. Possible duplicates need `action`. */
   readonly retryAll: (request: ManyRequest<(typeof RETRYABLE)[number]>) => Effect.Effect<ManyOutcome, ListError>
-  /** Cancels deliveries in these states. */
+  /** Cancels deliveries in these states. Those that wait for the hold need the `code` "held". */
   readonly cancelAll: (request: ManyRequest<(typeof CANCELLABLE)[number]>) => Effect.Effect<ManyOutcome, ListError>
 }
 
@@ -69,7 +69,14 @@ const RETRY_OF_ANY_ACTION: Change = {
   leaves: (row) => RETRY.leaves(row) || row.code === MAYBE_DUPLICATE.code,
 }
 const CANCEL: Change = { operation: "cancel deliveries", to: "cancelled", leaves: () => false, write: cancelMany }
+/** The operator of a restore cancels the parked payouts of the backup, and must not lose the new requests with them. */
+const CANCEL_UNLESS_HELD: Change = { ...CANCEL, leaves: (row) => row.code === "held" }
 const CANCEL_DUPLICATES: Change = { ...CANCEL, write: cancelManyDuplicates }
+
+const cancellationOf = (code: string | undefined): Change => {
+  if (code === undefined) return CANCEL_UNLESS_HELD
+  return code === MAYBE_DUPLICATE.code ? CANCEL_DUPLICATES : CANCEL
+}
 
 const makeBulkCommands = (
   parts: InternalQueries["parts"],
@@ -144,8 +151,7 @@ const makeBulkCommands = (
   return {
     retryAll: (request) =>
       changeAll("Actions.retryAll", request.action === undefined ? RETRY_OF_ANY_ACTION : RETRY)(request),
-    cancelAll: (request) =>
-      changeAll("Actions.cancelAll", request.code === MAYBE_DUPLICATE.code ? CANCEL_DUPLICATES : CANCEL)(request),
+    cancelAll: (request) => changeAll("Actions.cancelAll", cancellationOf(request.code))(request),
   }
 }
 

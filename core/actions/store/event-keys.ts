@@ -91,3 +91,10 @@ export const takeKeys = async (session: Session, events: ReadonlyArray<NewEvent>
 
 /** Whether `takeKeys` has failed because another transaction holds a key. */
 export const isKeyHeld = ({ cause }: StoreFailed): boolean => codeOf(cause) === LOCK_TIMEOUT
+
+/** Whether the store has ever had an event with a key. The semicolon is the character after the colon. */
+export const hasKeyedEvent = async (session: Session): Promise<boolean> => {
+  const select =
+    "select 1 as found from blockwatcher_handled_deliveries where delivery > 'event:' and delivery < 'event;'"
+  return (await session.all(`${select} order by delivery limit 1`)).length > 0
+}

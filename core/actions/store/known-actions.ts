@@ -54,10 +54,11 @@ export const readEventStores = async (
   }))
 }
 
-/** The event stores that any action has written to. */
-export const readAllEventStores = async (session: Session): Promise<ReadonlyArray<string>> => {
+/** The event stores that any action has written to, or only those that a process has announced since a time in ms. */
+export const readAllEventStores = async (session: Session, since = 0): Promise<ReadonlyArray<string>> => {
   const rows = await session.all<Pick<Subscriber, "type">>(
-    `select distinct type from blockwatcher_known_actions where action like '${STORE_OF}%'`,
+    `select distinct type from blockwatcher_known_actions where action like '${STORE_OF}%' and known_until >= ?`,
+    [since],
   )
   return rows.map(({ type }) => type)
 }

@@ -1,5 +1,6 @@
 import { Result } from "effect"
 import type { ListUse } from "../../model/lists.ts"
+import { asksForPayment } from "../../model/resource.ts"
 import type { MonitorEntry } from "./monitor-table.ts"
 
 const count = <Key>(counts: Map<Key, number>, key: Key, by: number): void => {
@@ -14,6 +15,8 @@ export class MonitorTotals {
   enabled = 0
   /** The enabled monitors that do not compile, including the suspended ones. */
   readonly broken = new Set<MonitorEntry>()
+  /** The enabled monitors with `payment`. For one that does not compile, its selector must tell. */
+  readonly payments = new Set<MonitorEntry>()
   /** The monitors that use an extension. */
   readonly extended = new Set<MonitorEntry>()
   /** How many monitors reach each sink. */
@@ -55,5 +58,9 @@ export class MonitorTotals {
     this.enabled += by
     for (const sink of sinks) count(this.sinksOfEnabled, sink, by)
     if (Result.isFailure(entry.active)) this.broken[by === 1 ? "add" : "delete"](entry)
+    const hasPayment = Result.isSuccess(entry.active)
+      ? entry.active.success.compiled.paymentId !== undefined
+      : asksForPayment(entry.stored.definition)
+    if (hasPayment) this.payments[by === 1 ? "add" : "delete"](entry)
   }
 }

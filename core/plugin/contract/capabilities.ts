@@ -163,8 +163,10 @@ export interface ChainClock {
    * @internal
    */
   readonly lacksTransaction?: (block: Anchor, transaction: string) => Effect.Effect<boolean, SourceError>
-  /** Whether the chain is one for development, whose times are made up. Asked only before they would cause a fault. */
+  /** Whether the chain is one for development, whose times are made up. Its ledgers need no release on a new database. */
   readonly isLocal?: Effect.Effect<boolean, SourceError>
+  /** @internal Whether the chain's coins are known to be free, so that its ledgers need no release on a new database. */
+  readonly isTestnet?: Effect.Effect<boolean, SourceError>
   /**
    * For plugins with `blockTimes`: reads one primary. The runtime uses it to search for the first one after a time. A
    * primary without a block has the hash and time of the block before it. With `end`, it must fail unless the primary

@@ -68,6 +68,7 @@ export const guardSource = (
         ask("lacksTransaction", shapes.boolean, () => source.lacksTransaction!(block, transaction)),
     }),
     ...(source.isLocal && { isLocal: ask("isLocal", shapes.boolean, memberOf(source, "isLocal")) }),
+    ...(source.isTestnet && { isTestnet: ask("isTestnet", shapes.boolean, memberOf(source, "isTestnet")) }),
     ...(source.blockAt && {
       blockAt: (primary, end) => ask("blockAt", shapes.blockTime, () => source.blockAt!(primary, end)),
     }),

@@ -21,6 +21,7 @@ import type { CheckedSet } from "../../definitions/check/definitions.ts"
 import type { SinkPauses } from "../../definitions/sinks/sink-pauses.ts"
 import type { SinkRegistry } from "../../definitions/sinks/sink-registry.ts"
 import type { WatchUpdate } from "../../definitions/watches/watch-table.ts"
+import type { Holds } from "../../flow/hold/holds.ts"
 import type { ResourceKind } from "../../model/resource.ts"
 import type { SecondarySources } from "../network/secondary-sources.ts"
 import type { Supervisors } from "../network/supervisors.ts"
@@ -41,6 +42,7 @@ export interface EngineParts {
   readonly supervisors: Supervisors
   readonly secondarySources: SecondarySources
   readonly riskLog: PaymentRiskLog
+  readonly holds: Holds["Service"]
 }
 
 /** The resources that are new, changed or deleted. */

@@ -6,6 +6,7 @@ import { backgroundJob } from "../../plugin/background-job.ts"
 import { applyProgress } from "../../definitions/catalog/resource-sync.ts"
 import { CHECK_SECRETS_EVERY } from "../../definitions/sinks/secret-files.ts"
 import { type EngineParts, retry } from "./apply.ts"
+import { followHold, forgetNewDatabase } from "./hold-jobs.ts"
 import { readSubscribers, reviewStandIn } from "./stand-in.ts"
 import type { Writer } from "./writer.ts"
 
@@ -83,6 +84,8 @@ export const engineJobs = (parts: EngineParts, writer: Writer, deletions: Deleti
     backgroundJob("read the progress of other processes", pollProgress, polling),
     backgroundJob("clear the troubles of moved sinks", Effect.sync(clearTroubleOfMovedSinks), polling),
     backgroundJob("delete expired silences", expireSilences, polling),
+    backgroundJob("end the time as a new database", forgetNewDatabase(parts, { isStart: false }), { before: "1 hour" }),
+    followHold(parts),
     followPlugins(parts, writer),
   ]
 }

@@ -30,6 +30,8 @@ import { MonitorProblems } from "../../definitions/catalog/monitor-problems.ts"
 import { type Deletions, makeDeletions } from "./deletions.ts"
 import type { Conflict } from "../../definitions/error.ts"
 import type { FeedHub } from "../../history/feed/hub.ts"
+import { networksWithLedger } from "../../definitions/warnings/ledgers.ts"
+import { Holds } from "../../flow/hold/holds.ts"
 import type { Messages } from "../../flow/message/messages.ts"
 import { catalogMessages } from "../../definitions/catalog/messages.ts"
 import { makeHolder } from "../../storage/holder.ts"
@@ -44,6 +46,7 @@ import { makeSecondarySources, type SecondarySources } from "../network/secondar
 import { makeSupervisor, type Supervisor } from "../network/supervisor.ts"
 import { makeSupervisors, type Supervisors } from "../network/supervisors.ts"
 import { type EngineParts, failedSinks, retry } from "./apply.ts"
+import { forgetNewDatabase } from "./hold-jobs.ts"
 import { untilListHeadsFound } from "./list-heads.ts"
 import { put } from "./puts.ts"
 import { PaymentRiskLog } from "./risk-log.ts"
@@ -58,6 +61,7 @@ export class Engine extends Context.Service<
     readonly catalog: Catalog
     readonly sinks: SinkRegistry
     readonly plugins: Plugins["Service"]
+    readonly holds: Holds["Service"]
     readonly messages: Messages
     /** The address of the console, for links. */
     readonly publicUrl: string | undefined
@@ -129,7 +133,7 @@ export class Engine extends Context.Service<
   static readonly layer = (
     settings: EngineSettings,
     publicUrl?: string,
-  ): Layer.Layer<Engine, StorageError, Storage | Plugins | FeedHub | Egress | Secrets> =>
+  ): Layer.Layer<Engine, StorageError, Storage | Holds | Plugins | FeedHub | Egress | Secrets> =>
     Layer.effect(Engine, makeEngine(settings, publicUrl))
 }
 
@@ -139,6 +143,7 @@ const CLOSE_MS = 2_000
 const makeEngine = Effect.fnUntraced(function* (settings: EngineSettings, publicUrl: string | undefined) {
   const storage = yield* Storage
   const plugins = yield* Plugins
+  const holds = yield* Holds
   const context = yield* Effect.context<Storage | Plugins | FeedHub | Egress | Secrets>()
   // A separate scope, so that everything in it is closed after the drain, regardless of when it was added.
   const scope = yield* Scope.make()
@@ -161,6 +166,7 @@ const makeEngine = Effect.fnUntraced(function* (settings: EngineSettings, public
   const sinks = yield* makeSinkRegistry(storage.outbox?.standIn).pipe(Scope.provide(scope))
   const messages = catalogMessages(catalog, plugins, storage, publicUrl)
   const holder = makeHolder()
+  holds.useLedgers(() => networksWithLedger({ catalog, sinks }))
 
   const sourcePluginOf = (network: string) => {
     const definition = catalog.networks.get(network)?.definition
@@ -184,6 +190,7 @@ const makeEngine = Effect.fnUntraced(function* (settings: EngineSettings, public
       holder,
       catalog,
       sinks,
+      holds,
       messages,
       drainTimeoutMs: settings.drainTimeoutMs,
       journalDepth: () => journalDepthOf(network),
@@ -191,7 +198,7 @@ const makeEngine = Effect.fnUntraced(function* (settings: EngineSettings, public
         Effect.suspend(() => storage.monitorProgress([network])),
         (progress) => applyProgress(catalog, progress, (id) => id === network),
       ),
-      sync: Effect.suspend(() => writer.sync),
+      sync: Effect.andThen(holds.refreshIfOutdated, () => writer.sync),
       onGone: (sink, reason) => pauses.gone(sink, reason),
       retention: Effect.map(catalog.monitors.revisions.load(storage), () => ({
         journalDepth: journalDepthOf(network),
@@ -212,9 +219,10 @@ const makeEngine = Effect.fnUntraced(function* (settings: EngineSettings, public
   const storePause = (id: string, paused: string | null) => writer.commit({ pauseSinks: [{ id, paused }] })
   const pauses = makeSinkPauses(sinks, storePause, (pause) => writer.asServer(pause), scope)
   const riskLog = new PaymentRiskLog()
-  const parts: EngineParts = { storage, plugins, catalog, sinks, pauses, supervisors, secondarySources, riskLog }
+  const parts: EngineParts = { storage, plugins, catalog, sinks, pauses, supervisors, secondarySources, riskLog, holds }
   connectStandIn(parts)
   const writer: Writer = yield* makeWriter(parts)
+  yield* forgetNewDatabase(parts, { isStart: true })
   const deletions = yield* makeDeletions(parts, writer)
   for (const job of engineJobs(parts, writer, deletions)) yield* Effect.forkIn(job, scope)
   yield* Effect.forkIn(pruneAuditLog(storage, settings.auditRetentionMs ?? AUDIT_RETENTION_MS), scope)
@@ -253,6 +261,7 @@ const makeEngine = Effect.fnUntraced(function* (settings: EngineSettings, public
     catalog,
     sinks,
     plugins,
+    holds,
     messages,
     publicUrl,
     monitorProblems: new MonitorProblems(parts),

@@ -8,8 +8,11 @@ export class PauseFlag {
   /** Tells why a moved monitor pauses the network whatever the flag says, or null if none does. */
   byMove: () => string | null = () => null
 
+  /** Tells whether the hold pauses the network whatever the flag says. */
+  byHold: () => boolean = () => false
+
   get isSet(): boolean {
-    return this.#isSet || this.byMove() !== null
+    return this.#isSet || this.byMove() !== null || this.byHold()
   }
 
   /** How often this process has stored the flag. */

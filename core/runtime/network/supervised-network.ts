@@ -2,6 +2,7 @@ import { Context, type Effect } from "effect"
 import type { Catalog } from "../../definitions/catalog/catalog.ts"
 import type { Conflict } from "../../definitions/error.ts"
 import type { SinkRegistry } from "../../definitions/sinks/sink-registry.ts"
+import type { Holds } from "../../flow/hold/holds.ts"
 import type { Messages } from "../../flow/message/messages.ts"
 import type { NetworkMetrics } from "../../flow/ownership/metrics.ts"
 import type { InterestVersions } from "../../flow/pipeline/interest-versions.ts"
@@ -17,6 +18,7 @@ export interface SupervisorOptions {
   readonly holder: string
   readonly catalog: Catalog
   readonly sinks: SinkRegistry
+  readonly holds: Holds["Service"]
   readonly messages: Messages
   readonly drainTimeoutMs: number
   readonly journalDepth: () => number

@@ -1,5 +1,6 @@
 import { Cause, Clock, Effect, Schema } from "effect"
 import { isIdle } from "../../runtime/network/network-condition.ts"
+import { isOnHold } from "../../runtime/network/hold.ts"
 import { backgroundJob } from "../../plugin/background-job.ts"
 import { type Conditions, ownConditions } from "./conditions.ts"
 import { Engine } from "../../runtime/engine/engine.ts"
@@ -44,6 +45,9 @@ const checkOwnedNetworks = Effect.fnUntraced(function* (startedAt: number) {
   const { networks, storage, troubles } = conditions
   if (storage !== null) return yield* new Withheld({ message: storage })
   const owned = networks.filter(({ state }) => state !== "STANDBY")
+  // A new database may have lost the routes of faults, so a missing heartbeat may be the only sign.
+  const held = owned.find(({ id }) => isOnHold(engine, id))
+  if (held !== undefined) return yield* new Withheld({ message: `network ${held.id} is on hold` })
   const problems = owned
     .flatMap((network) => (isPausedOnRequest(network) ? [] : readingFaults(network, troubles)))
     .flatMap(({ resource, severity, text }) => (severity === "critical" ? `network ${resource}: ${text}` : []))

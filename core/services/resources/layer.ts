@@ -32,6 +32,7 @@ import { makeMonitorValues } from "./monitor-values.ts"
 import { makePluginsFedBy } from "./plugin-arguments.ts"
 import { checkOne, makePutCommands } from "./put-commands.ts"
 import { makeRecheckCommands } from "./rechecks.ts"
+import { makeHoldCommands } from "./release-hold.ts"
 import { makeRewindPreview } from "../trials/rewind-preview.ts"
 import { makeCheckRewind } from "./rewind.ts"
 import { warningOfRewind, warningWithoutPreview } from "./rewind-warnings.ts"
@@ -128,6 +129,7 @@ const make = Effect.gen(function* () {
     ...(yield* makeBackfillCommands),
     ...(yield* makeRecheckCommands),
     ...(yield* makeSinkTrials),
+    ...(yield* makeHoldCommands),
     monitorValues: makeMonitorValues(engine, storage),
     pluginsFedBy: yield* makePluginsFedBy,
     ...monitorQueries,

@@ -5,15 +5,18 @@
  * Deliveries that were waiting keep their ids. Matches that were waiting for a digest are then sent one by one.
  */
 import { type Cursor, minCursor, startOf } from "../../model/cursor.ts"
+import { isNewDatabase } from "../../model/hold/record.ts"
 import { columnsOf, cursorIn, rowOf } from "../columns.ts"
 import { PipelineEntity, SourceRecordEntity } from "../entities/rows.ts"
 import { firstNumber, GENERATION, generationOfEpoch, RESET_RECORD, RESTORED_RECORD } from "../generation.ts"
+import { beginHold, holdSql, readHolds } from "../operations/holds.ts"
 import { keepRecords } from "../operations/networks.ts"
 import { RESTORED } from "../operations/pruned-ranges.ts"
 import { all, type Queries, run } from "../queries.ts"
 import { type FeedRestore, restoresOf } from "../restores.ts"
 import { GREATEST, LEAST, type Sql, sql } from "../sql.ts"
 import { reachedSql } from "./lineage.ts"
+import { HOLD_TABLES } from "./tables.ts"
 
 const p = columnsOf(PipelineEntity)
 const r = columnsOf(SourceRecordEntity)
@@ -124,6 +127,20 @@ export function* markRestored(network: string): Queries<void> {
  */
 export const cancelAutoReplays = (network: string): Queries<number> =>
   run(sql`UPDATE deliveries SET auto_replay = NULL WHERE network = $1 AND auto_replay = 1`, network)
+
+/**
+ * Replaces any hold, and all that could start one, with the hold of a restore. If the backup is of a copy on which a process
+ * has already run, its own time is too late, so the earlier hold tells since when records may be missing.
+ */
+export function* holdAfterRestore(now: number, timeOfBackup: number | null): Queries<void> {
+  const { records } = yield* readHolds()
+  const earlier = records.filter((one) => !isNewDatabase(one) && (one.holdsPayouts || one.holdsNetworks))
+  const times = [timeOfBackup, ...earlier.map(({ missingSince }) => missingSince)].filter((time) => time !== null)
+  const hasReadOn = earlier.some((one) => one.hasReadOn)
+  for (const table of HOLD_TABLES) yield* run(sql`DELETE FROM ${table}`)
+  yield* run(holdSql.resetHeldNetworks)
+  yield* beginHold("restored", now, times.length === 0 ? null : Math.min(...times), hasReadOn)
+}
 
 /** The cursor after which a network continues to read. Null if it has not started. */
 export function* resumeCursor(network: string): Queries<Cursor | null> {

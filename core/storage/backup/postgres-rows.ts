@@ -1,3 +1,4 @@
+import { RUNTIME_TABLES, TABLE_ID } from "../operations/copies.ts"
 import { type NativeClient, storable } from "../postgres/native.ts"
 import type { Native } from "../sqlite/native.ts"
 import { column, query } from "./postgres-client.ts"
@@ -6,6 +7,8 @@ import { COUNTERS, counterSequence, COUNTS_TABLES, GENERATED_KEYS, keySequence, 
 
 /** How many rows are held in memory at a time while a table is copied. */
 const BATCH = 500
+
+const TABLE_IDS = "blockwatcher_table_ids"
 
 /** The highest number that may have been used. A value of a sequence reserves the numbers up to the next one. */
 const lastNumber = async (client: NativeClient, sequence: string): Promise<number> => {
@@ -32,6 +35,11 @@ export const exportRows = async (client: NativeClient, prefix: string, to: Nativ
     }
     await query(client, "CLOSE exported")
   }
+  if (tables.includes(TABLE_IDS)) {
+    // The backup may move to other tables. An id that differs stays, because no start has yet held the database for it.
+    const [current] = await column(client, TABLE_ID.postgres)
+    to.prepare(`DELETE FROM ${TABLE_IDS} WHERE store = ? AND table_id = ?`).run(RUNTIME_TABLES.store, current!)
+  }
   for (const name of COUNTERS) {
     to.prepare("UPDATE counters SET value = ? WHERE name = ?").run(
       await lastNumber(client, counterSequence(name)),
@@ -57,6 +65,9 @@ export const importRows = async (client: NativeClient, from: Native): Promise<vo
     for (const row of from.prepare(`SELECT * FROM ${table}`).iterate()) if (batch.push(row) === BATCH) await insert()
     await insert()
   }
+  // Otherwise a dump from before the next start could be restored unnoticed.
+  const recordTables = `INSERT INTO ${TABLE_IDS} SELECT $1, $2, id FROM (${TABLE_ID.postgres}) t ON CONFLICT DO NOTHING`
+  await query(client, recordTables, RUNTIME_TABLES.store, RUNTIME_TABLES.action)
   // A rollback does not undo setval, so a sequence must never be lowered.
   const raise = async (sequence: string, last: number) => {
     if (last > (await lastNumber(client, sequence))) await query(client, `SELECT setval(${sequence}, ${last})`)

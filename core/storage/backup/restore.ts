@@ -1,8 +1,10 @@
 import { basename } from "node:path"
 import { Clock, Effect } from "effect"
 import { type Cursor, minCursor } from "../../model/cursor.ts"
+import type { Hold } from "../../model/hold/hold.ts"
 import { firstNumber, GENERATION, generationAt, RECORDS_LOST, restoredAt } from "../generation.ts"
 import { unknownMigration } from "../migrations/index.ts"
+import { readExpectedHold } from "../operations/holds.ts"
 import { type Native, rows } from "../sqlite/native.ts"
 import { makeRunner } from "../sqlite/queries/runner.ts"
 import { auditRestore, type Consequences, readConsequences, rereadingIn } from "./consequences.ts"
@@ -12,7 +14,14 @@ import { attempt, isDamage, MaintenanceFailed } from "./error.ts"
 import { readUsedFeatures, type UsedFeatures } from "./features.ts"
 import { checksumHolds, isStandardInput, openablePath, workFile } from "./file.ts"
 import { continuesBackup, forgottenAfter, rolledBackAfter, wasRestoredSince } from "./lineage.ts"
-import { cancelAutoReplays, markRestored, resumeCursor, setCounter, startGeneration } from "./new-generation.ts"
+import {
+  cancelAutoReplays,
+  holdAfterRestore,
+  markRestored,
+  resumeCursor,
+  setCounter,
+  startGeneration,
+} from "./new-generation.ts"
 import { readWebhooksWithoutResets } from "./payment-webhooks.ts"
 import { column, counterOf, isIntact, migrationsOf, raiseLastKey, snapshot, tablesOf, useFile } from "./sqlite-file.ts"
 import { COUNTERS, GENERATED_KEYS, isForeign } from "./tables.ts"
@@ -51,6 +60,8 @@ export interface Restored extends Consequences {
   /** Whether the program's tables may have writes whose records are lost, so that deliveries to its actions are parked. */
   readonly losesRecords: boolean
   readonly uses: UsedFeatures
+  /** The hold that the next start is expected to find. */
+  readonly hold: Hold | null
   /** The file that holds the replaced database. */
   readonly keptAs: string | null
   /** An embedding program's tables that are in the backup and were not restored. */
@@ -90,6 +101,8 @@ interface Request {
   readonly mode: RestoreMode
   readonly fixed: FixedFields
   readonly now: number
+  /** The time of the backup, in ISO 8601. */
+  readonly time: string | null
   readonly bringsOwnTables: boolean
 }
 
@@ -101,7 +114,11 @@ const startIn = (native: Native, network: string): Cursor | null => {
 }
 
 /** Turns the copy of a backup into the restored database. */
-const prepare = (native: Native, replaced: string | null, { file, mode, fixed, now, bringsOwnTables }: Request) => {
+const prepare = (
+  native: Native,
+  replaced: string | null,
+  { file, mode, fixed, now, time, bringsOwnTables }: Request,
+) => {
   const generation = generationAt(now)
   const { runQueries } = makeRunner(native)
   const inBackup = column(native, "SELECT id FROM networks ORDER BY id").map((id) => ({
@@ -138,6 +155,7 @@ const prepare = (native: Native, replaced: string | null, { file, mode, fixed, n
     }
     const ids = lost.map(({ id }) => id)
     runQueries(startGeneration(generation, ids))
+    runQueries(holdAfterRestore(now, time === null ? null : Date.parse(time)))
     if (losesRecords) runQueries(setCounter(RECORDS_LOST, generation))
     for (const name of COUNTERS) runQueries(setCounter(name, firstNumber(generation)))
     for (const { table } of GENERATED_KEYS) raiseLastKey(native, table, firstNumber(generation))
@@ -164,6 +182,7 @@ const prepare = (native: Native, replaced: string | null, { file, mode, fixed, n
     cancelledReplays,
     losesRecords: losesRecords && column(native, "SELECT 1 FROM blockwatcher_known_actions LIMIT 1").length > 0,
     uses,
+    hold: runQueries(readExpectedHold()),
     isUnsafeMove: hasOwners && takenOver === null && !isAllLost,
   }
 }
@@ -187,7 +206,7 @@ export const restore = Effect.fnUntraced(function* (
   const prepared = yield* Effect.gen(function* () {
     const replaced = target.state === "readable" ? (yield* unpack(keepAs, place)).work : null
     const { native } = yield* useFile(work)
-    const request = { file, mode, fixed, now, bringsOwnTables: target.bringsOwnTables === true }
+    const request = { file, mode, fixed, now, time, bringsOwnTables: target.bringsOwnTables === true }
     return yield* attempt(`restore ${file}`, () => prepare(native, replaced, request))
   }).pipe(Effect.scoped)
   // Another restore in the same second would start the same generation.

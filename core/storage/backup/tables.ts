@@ -43,6 +43,9 @@ export const AUDIT_TABLE = "blockwatcher_audit"
 
 export const FAULT_ALERTS_TABLE = "blockwatcher_fault_alerts"
 
+/** The tables of the hold, and of what shows that a database is a copy. */
+export const HOLD_TABLES = ["blockwatcher_holds", "blockwatcher_signs_of_life", "blockwatcher_table_ids"]
+
 /** The tables whose rows are copied between databases. */
 export const TABLES = [
   ...NETWORK_TABLES,
@@ -51,6 +54,7 @@ export const TABLES = [
   "blockwatcher_action_deliveries",
   AUDIT_TABLE,
   FAULT_ALERTS_TABLE,
+  ...HOLD_TABLES,
   "derivations",
   "list_entries",
   "seeds",

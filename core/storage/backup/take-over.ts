@@ -12,6 +12,7 @@ import {
   AUDIT_TABLE,
   FAULT_ALERTS_TABLE,
   GENERATED_KEYS,
+  HOLD_TABLES,
   NETWORK_TABLES,
   RESOURCE_TABLES,
 } from "./tables.ts"
@@ -63,7 +64,7 @@ const takeProgress = (native: Native): void => {
     native.exec(`DELETE FROM main.${table} WHERE ${TAKEN};
       INSERT INTO main.${table} SELECT * FROM replaced.${table} WHERE ${TAKEN}`)
   }
-  for (const table of [...ACTION_RECORD_TABLES, FAULT_ALERTS_TABLE, "counters"]) {
+  for (const table of [...ACTION_RECORD_TABLES, FAULT_ALERTS_TABLE, ...HOLD_TABLES, "counters"]) {
     native.exec(`DELETE FROM main.${table}; INSERT INTO main.${table} SELECT * FROM replaced.${table}`)
   }
   for (const { table } of GENERATED_KEYS) {

@@ -2,10 +2,11 @@ import { Effect } from "effect"
 import { attempt } from "./error.ts"
 import { column, columnsOf, useFile } from "./sqlite-file.ts"
 
-/** The columns that hold the server's time of a write. Backups up to b9a265bb have no audit log. */
+/** The columns that hold the server's time of a write. Older backups lack some of these tables. */
 const WRITTEN_AT = [
   ["pipelines", "checkpoint_at"],
   ["blockwatcher_audit", "created_at"],
+  ["blockwatcher_signs_of_life", "seen_at"],
 ] as const
 
 /**

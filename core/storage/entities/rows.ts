@@ -24,6 +24,8 @@ export const PipelineEntity = defineEntity({
     invalidations: p.bigint("number").default(0),
     deleted: p.integer().default(0),
     caughtUp: p.integer().fieldName("caught_up").default(0),
+    isHeld: p.integer().fieldName("is_held").default(0),
+    resumedHead: p.bigint("number").fieldName("resumed_head").nullable(),
   },
 })
 

@@ -101,7 +101,7 @@ export interface ListOperations {
   /** Closes the marks `from` to `to`, inclusive. */
   readonly closeListMarks: (owner: Owner, from: number, to: number) => Write<void>
   readonly putListHeads: (owner: Owner, heads: ReadonlyArray<ListHeads>) => Write<void>
-  /** For each network that has an owner and is not paused: the time of the oldest of these entries that lacks its head. */
+  /** For each network that has an owner and is not paused or held: the time of the oldest of these entries that lacks its head. */
   readonly headlessSince: (networks: ReadonlyArray<string>, after: number, upTo: number) => Read<ReadonlyArray<number>>
   /** Moves `addsFrom` of the marks back. With `isComplete`, their `since` is cleared. */
   readonly lowerListMarks: (
@@ -123,7 +123,7 @@ export const listSql = {
   putListHeads: sql`UPDATE list_marks SET min_head = $3, max_head = $4 WHERE network = $1 AND seq = $2`,
   headlessSince: sql`SELECT min(m.changed_at) FROM list_marks m ${JOIN} pipelines p ON p.network = m.network
     WHERE m.network ${amongJson("$1")} AND m.seq > $2 AND m.seq <= $3 AND m.changed_at IS NOT NULL AND m.max_head IS NULL
-      AND p.paused = 0 AND p.lease_until > 0 GROUP BY m.network`,
+      AND p.paused = 0 AND p.is_held = 0 AND p.lease_until > 0 GROUP BY m.network`,
   lowerListMark: sql`UPDATE list_marks SET adds_from = $3, since = CASE WHEN $4 = 0 THEN since END
     WHERE network = $1 AND seq = $2`,
 }

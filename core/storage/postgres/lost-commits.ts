@@ -6,6 +6,7 @@ import { type Counter, firstNumber } from "../generation.ts"
 import { NETWORK } from "../network-columns.ts"
 import { NetworkRow } from "../network-row.ts"
 import { putAuditRow } from "../operations/audit.ts"
+import { beginHold, holdSql } from "../operations/holds.ts"
 import { networkSql } from "../operations/networks.ts"
 import { LOGGED_VERSIONS, RESOURCES } from "../operations/resources.ts"
 import { rollbackSql } from "../operations/rollback.ts"
@@ -76,6 +77,9 @@ export function* recoverFrom(loss: Loss, counters: ReadonlyArray<Counter>, gener
   const version = new Map(counters).get(RESOURCES)!
   const log = sql`INSERT INTO resource_changes (slot, version, stamp, ids) VALUES ($1, $2, $3, '{}')`
   yield* run(log, version % LOGGED_VERSIONS, version, crypto.randomUUID())
+
+  yield* beginHold("commits_lost", now, loss.since === 0 ? null : loss.since)
+  yield* run(holdSql.resetHeldNetworks)
 
   const since = Math.min(loss.since, shownLoss(counters, now)?.since ?? Infinity)
   yield* setCounter(LOST_SINCE, since)

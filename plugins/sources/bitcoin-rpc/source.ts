@@ -61,6 +61,7 @@ export const makeSource = Effect.fn("bitcoin-rpc.make")(function* (
     head: urgently(
       Effect.map(reader.head, ({ mined, confirmed, staleness }) => ({ latest: mined, confirmed, staleness })),
     ),
+    isTestnet: Effect.succeed(chain.network !== "main"),
     askNodes: askNodesOf(reader),
     checkPayment: (claim) => checkPayment(source.scan, claim),
     blockAt: reader.blockAt,

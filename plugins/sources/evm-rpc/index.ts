@@ -19,7 +19,7 @@ import { configuredStart, spareRequestsOf, urgently } from "../../shared/json-rp
 import { makeStartCheck } from "../../shared/json-rpc/old-head.ts"
 import { lazyTestEvents } from "../../shared/test-events.ts"
 import { withReadableAnswers } from "../../shared/unreadable.ts"
-import { LOCAL_CHAINS } from "./chains/table.ts"
+import { knownChain, LOCAL_CHAINS } from "./chains/table.ts"
 import { recheckChain } from "./following/audit/recheck.ts"
 import { spareRecheck } from "./following/audit/spare-recheck.ts"
 import { chainIdOf } from "./chains/names.ts"
@@ -187,6 +187,7 @@ export default SourcePlugin.make({
       scan: (range) => rereads.afterDeferrals(range, (part) => scanChain(chainWith(part.answers), config, part)),
       head: urgently(readConfirmedHead(chain, config.confirmations)),
       isLocal: Effect.flatMap(nodes.preferred, (node) => isLocalNode(config.chain_id, node)),
+      isTestnet: Effect.succeed(knownChain(config.chain_id)?.isTestnet === true),
       locate: Effect.fnUntraced(function* (subject: Subject, interest: Interest<Selector>) {
         const { locate } = yield* Effect.promise(() => import("./diagnostics/explain/locate.ts"))
         return yield* locate(chain, (range) => scanChain(chain, config, range), subject, interest)

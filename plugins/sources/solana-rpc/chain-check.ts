@@ -4,7 +4,7 @@ import { chainOf, type Config } from "./config.ts"
 import { getChain, getSlot, LAG_SLOTS } from "./rpc.ts"
 
 /** The public test chains. Their coins are free, so a stray URL among several must not decide the chain. */
-const TEST_CHAINS = new Set(["devnet", "testnet"])
+export const TEST_CHAINS = new Set(["devnet", "testnet"])
 const FOLLOWED = "the chain that is followed"
 
 interface ClusterCheck extends ChainCheck<string> {

@@ -16,7 +16,7 @@ import {
 import { makeStartCheck } from "../../shared/json-rpc/old-head.ts"
 import { withReadableAnswers } from "../../shared/unreadable.ts"
 import { makeChains } from "./chain.ts"
-import { chainCheck } from "./chain-check.ts"
+import { chainCheck, TEST_CHAINS } from "./chain-check.ts"
 import { type Config, GENESIS_HASHES } from "./config.ts"
 import { forecast } from "./forecast.ts"
 import { watchedFunds } from "./funds/steps.ts"
@@ -91,6 +91,7 @@ export const makeSource = Effect.fn("solana-rpc.make")(function* (config: Config
     isLocal: nodes
       .use(({ client }) => Effect.map(getChain(client), (name) => !GENESIS_HASHES.has(name)))
       .pipe(orUnavailable),
+    isTestnet: orUnavailable(nodes.use(({ client }) => Effect.map(getChain(client), (name) => TEST_CHAINS.has(name)))),
     askNodes: askNodesOf(nodes),
     checkPayment: (claim) => checkPayment(source.scan, claim),
     blockAt: once.blockAt,

@@ -12,22 +12,15 @@ import {
 } from "../../../core/index.ts"
 import { builtInDirectories } from "../../../core/plugin/loader/builtin.ts"
 import type { OpenError } from "../../../core/storage/open-error.ts"
-import { layerPostgres } from "../../../core/storage/postgres/layer.ts"
-import { layerSqlite } from "../../../core/storage/sqlite/layer.ts"
 import type { Storage } from "../../../core/storage/storage.ts"
 import { ScriptsDirectory } from "../../../plugins/sinks/script/directory.ts"
-import type { Database } from "../../environment/values.ts"
 import type { Environment } from "../../environment.ts"
 import { sendHeartbeat } from "../../send-heartbeat.ts"
 import { isLoopback } from "../../http/guard.ts"
+import { storageLayer } from "./storage.ts"
 
 /** The services that the control plane and the seed files need. */
 export type Engine = Resources | Feed | DeadLetters | Activity | Actions | Blockwatcher | Seeds
-
-const storageLayer = (database: Database): RuntimeOptions<OpenError>["storage"] => {
-  if (database.kind === "postgres") return layerPostgres({ url: database.url })
-  return layerSqlite({ path: database.kind === "memory" ? ":memory:" : database.path })
-}
 
 export const runtimeOptions = (environment: Environment): RuntimeOptions<OpenError> => ({
   storage: storageLayer(environment.database),

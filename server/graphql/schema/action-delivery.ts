@@ -150,6 +150,7 @@ export const ActionDeliveryType = builder.objectRef<ShownDelivery>("ActionDelive
         "not repeat the recorded calls; fix the action, then retry it), `call_refused` (the action did not " +
         "handle a provider's refusal; retry or cancel it), " +
         "`crashed` (its runs kept ending their process; fix the action, then retry it), " +
+        "`held` (payouts are on hold, and it runs by itself after `releaseHold`), " +
         "`returned` (its payment has returned after a reorg or rewind, so it may repeat a payout), " +
         "`restored` (it may have called a provider before a restore or repair), " +
         "`records_lost` (the program's tables may have its writes from before a restore). " +

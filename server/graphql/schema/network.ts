@@ -170,7 +170,8 @@ mutation("pauseNetwork", {
 mutation("resumeNetwork", {
   scope: "operate",
   type: NetworkType,
-  description: "Resumes a paused network. Also restarts a FAILED network and its FAILED sinks.",
+  description:
+    "Resumes a paused network. Also restarts a FAILED network and its FAILED sinks. It does not end a `hold`.",
   args: {
     id: arg.id({ description: "The network's id." }),
     endJournalGap: arg.boolean({

@@ -73,6 +73,7 @@ const SOURCE = {
   fingerprint: THROWS,
   head: FAILURES,
   isLocal: FAILURES,
+  isTestnet: FAILURES,
   chainOfNodes: FAILURES,
   askNodes: FAILURES,
   checkPayment: FAILURES,

@@ -5,6 +5,8 @@ import { COUNTED } from "../../../actions/store/views.ts"
 import type { ActionView } from "../../../actions/operate/views.ts"
 import { counted } from "../../../base/format.ts"
 import { isOfDatabase } from "../../../model/causes.ts"
+import type { Hold } from "../../../model/hold/hold.ts"
+import { numbered } from "../../../model/hold/steps.ts"
 import { Cluster, type Server } from "../../../runtime/cluster/cluster.ts"
 import type { Leftover } from "../../../definitions/seeds/leftovers.ts"
 import type { RuleStatus } from "../../../definitions/views.ts"
@@ -54,6 +56,11 @@ const serverFaults = ({ storage, troubles }: Conditions): ReadonlyArray<Fault> =
     ...(isUnexplained ? [{ cause: "database_down", labels: {}, detail: null, since: null }] : []),
   ].map(fault)
 }
+
+const ofHold = ({ text, steps, since }: Hold): Fault => ({
+  ...faultOf("on_hold", { kind: "server", resource: null, text, since }),
+  remedy: numbered(steps),
+})
 
 const ofServer = ({ address }: Server): Fault =>
   faultOf("server_unreachable", {
@@ -175,6 +182,7 @@ export const faultsFrom = Effect.fnUntraced(function* (
     )
   const parts = yield* Effect.all(
     {
+      holds: read(Effect.map(resources.hold, (hold) => (hold === null ? [] : [hold]))),
       backfills: read(resources.backfills),
       deadLetters: read(DeadLetters.use((letters) => letters.groups({}, LETTER_GROUPS))),
       incidents: read(resources.strandedIncidents),
@@ -197,11 +205,13 @@ export const faultsFrom = Effect.fnUntraced(function* (
   const incomplete = [...(isDatabaseFaulty ? [] : unread)].map(incompleteFault)
   const found = [
     ...ofServers,
+    ...parts.holds.map(ofHold),
     ...parts.servers.filter(({ reachable }) => !reachable).map(ofServer),
     ...ofSinks,
-    ...networks.flatMap((one) =>
-      networkFaults(isDatabaseFaulty ? despiteDatabase(one, troubles, ofSinks) : one, troubles),
-    ),
+    ...networks
+      .flatMap((one) => networkFaults(isDatabaseFaulty ? despiteDatabase(one, troubles, ofSinks) : one, troubles))
+      // Resuming does not end a hold.
+      .filter(({ cause, resource }) => cause !== "network_paused" || !parts.holds[0]?.networks.includes(resource!)),
     ...parts.journalGaps.map(journalGapFault),
     ...parts.deadLetters.map(ofDeadLetters),
     ...parts.incidents.map(incidentFault),

@@ -29,6 +29,8 @@ export interface KnownChain {
   readonly explorer?: string
   /** Set for the default id of a development node. Public services know nothing of such a chain, and should learn nothing. */
   readonly isLocal?: true
+  /** Set for a public chain whose coins are free. */
+  readonly isTestnet?: true
   readonly family?: Family
   /** A generous estimate of how long a block waits to be finalized on an ordinary day. */
   readonly usualFinalityMs?: number

@@ -127,7 +127,7 @@ export const CHAINS: ReadonlyArray<KnownChain> = [
     ],
   },
   // BNB Smart Chain Testnet
-  { id: 97, names: ["bnbt"], coin: "tBNB", explorer: "https://testnet.bscscan.com", idles: "briefly" },
+  { id: 97, isTestnet: true, names: ["bnbt"], coin: "tBNB", explorer: "https://testnet.bscscan.com", idles: "briefly" },
   // Gnosis
   {
     id: 100,
@@ -223,6 +223,7 @@ export const CHAINS: ReadonlyArray<KnownChain> = [
   // ZKsync Sepolia Testnet
   {
     id: 300,
+    isTestnet: true,
     coin: "ETH",
     family: "zksync",
     usualFinalityMs: WAIT_FOR_PROOFS,
@@ -263,7 +264,7 @@ export const CHAINS: ReadonlyArray<KnownChain> = [
     safeServiceName: "wc",
   },
   // Hyperliquid EVM Testnet
-  { id: 998, coin: "HYPE", family: "hyperevm", quirks: [QUIRKS.hypercore] },
+  { id: 998, isTestnet: true, coin: "HYPE", family: "hyperevm", quirks: [QUIRKS.hypercore] },
   // HyperEVM
   {
     id: 999,
@@ -281,7 +282,7 @@ export const CHAINS: ReadonlyArray<KnownChain> = [
   // Ganache and `geth --dev`
   { id: 1337, isLocal: true, family: "ethereum" },
   // Polygon zkEVM Cardona
-  { id: 2442, coin: "ETH", usualFinalityMs: WAIT_FOR_PROOFS },
+  { id: 2442, isTestnet: true, coin: "ETH", usualFinalityMs: WAIT_FOR_PROOFS },
   // Abstract
   { id: 2741, coin: "ETH", usualFinalityMs: WAIT_FOR_PROOFS, coinLogs: "zk-stack" },
   // Mantle
@@ -326,11 +327,11 @@ export const CHAINS: ReadonlyArray<KnownChain> = [
     ],
   },
   // Gnosis Chiado
-  { id: 10_200, coin: "xDAI", family: "gnosis" },
+  { id: 10_200, isTestnet: true, coin: "xDAI", family: "gnosis" },
   // Abstract Testnet
-  { id: 11_124, coin: "ETH", usualFinalityMs: WAIT_FOR_PROOFS, coinLogs: "zk-stack" },
+  { id: 11_124, isTestnet: true, coin: "ETH", usualFinalityMs: WAIT_FOR_PROOFS, coinLogs: "zk-stack" },
   // Holesky
-  { id: 17_000, coin: "ETH", family: "ethereum" },
+  { id: 17_000, isTestnet: true, coin: "ETH", family: "ethereum" },
   // anvil and Hardhat
   { id: 31_337, coin: "ETH", isLocal: true, family: "ethereum" },
   // Arbitrum One
@@ -378,6 +379,7 @@ export const CHAINS: ReadonlyArray<KnownChain> = [
   // Avalanche Fuji
   {
     id: 43_113,
+    isTestnet: true,
     names: ["fuji"],
     coin: "AVAX",
     explorer: "https://testnet.snowtrace.io",
@@ -410,7 +412,13 @@ export const CHAINS: ReadonlyArray<KnownChain> = [
     ],
   },
   // Celo Alfajores
-  { id: 44_787, coin: "A-CELO", celoToken: "0xf194afdf50b03e69bd7d057c1aa9e10c9954e4c9", quirks: [QUIRKS.celoAsToken] },
+  {
+    id: 44_787,
+    isTestnet: true,
+    coin: "A-CELO",
+    celoToken: "0xf194afdf50b03e69bd7d057c1aa9e10c9954e4c9",
+    quirks: [QUIRKS.celoAsToken],
+  },
   // Sophon
   { id: 50_104, coin: "SOPH", coinLogs: "zk-stack" },
   // Ink
@@ -431,7 +439,14 @@ export const CHAINS: ReadonlyArray<KnownChain> = [
     ],
   },
   // Linea Sepolia Testnet
-  { id: 59_141, coin: "ETH", family: "linea", usualFinalityMs: WAIT_FOR_PROOFS, quirks: [QUIRKS.besuTraces] },
+  {
+    id: 59_141,
+    isTestnet: true,
+    coin: "ETH",
+    family: "linea",
+    usualFinalityMs: WAIT_FOR_PROOFS,
+    quirks: [QUIRKS.besuTraces],
+  },
   // Linea
   {
     id: 59_144,
@@ -456,6 +471,7 @@ export const CHAINS: ReadonlyArray<KnownChain> = [
   // Polygon Amoy
   {
     id: 80_002,
+    isTestnet: true,
     names: ["amoy", "polygonamoy"],
     coin: "POL",
     explorer: "https://amoy.polygonscan.com",
@@ -477,6 +493,7 @@ export const CHAINS: ReadonlyArray<KnownChain> = [
   // Base Sepolia
   {
     id: 84_532,
+    isTestnet: true,
     names: ["basesep", "base-sepolia"],
     coin: "ETH",
     explorer: "https://sepolia.basescan.org",
@@ -486,13 +503,14 @@ export const CHAINS: ReadonlyArray<KnownChain> = [
   // Arbitrum Sepolia
   {
     id: 421_614,
+    isTestnet: true,
     names: ["arb-sep", "arbitrum-sepolia"],
     coin: "ETH",
     explorer: "https://sepolia.arbiscan.io",
     idles: "briefly",
   },
   // Scroll Sepolia
-  { id: 534_351, coin: "ETH", usualFinalityMs: WAIT_FOR_PROOFS },
+  { id: 534_351, isTestnet: true, coin: "ETH", usualFinalityMs: WAIT_FOR_PROOFS },
   // Scroll
   {
     id: 534_352,
@@ -515,6 +533,7 @@ export const CHAINS: ReadonlyArray<KnownChain> = [
   // Hoodi
   {
     id: 560_048,
+    isTestnet: true,
     names: ["hoe", "hoodi"],
     coin: "ETH",
     explorer: "https://hoodi.etherscan.io",
@@ -525,10 +544,11 @@ export const CHAINS: ReadonlyArray<KnownChain> = [
     quirks: [QUIRKS.ethLogs, QUIRKS.shallowSafe],
   },
   // Arc Testnet, whose coin is not named either
-  { id: 5_042_002, family: "arc", coinLogs: "eip-7708" },
+  { id: 5_042_002, isTestnet: true, family: "arc", coinLogs: "eip-7708" },
   // Celo Sepolia Testnet
   {
     id: 11_142_220,
+    isTestnet: true,
     coin: "S-CELO",
     celoToken: "0x471ece3750da237f93b8e339c536989b8978a438",
     quirks: [QUIRKS.celoAsToken],
@@ -536,6 +556,7 @@ export const CHAINS: ReadonlyArray<KnownChain> = [
   // Sepolia
   {
     id: 11_155_111,
+    isTestnet: true,
     names: ["sep", "sepolia"],
     coin: "ETH",
     explorer: "https://sepolia.etherscan.io",
@@ -549,6 +570,7 @@ export const CHAINS: ReadonlyArray<KnownChain> = [
   // OP Sepolia
   {
     id: 11_155_420,
+    isTestnet: true,
     names: ["opsep", "optimism-sepolia"],
     coin: "ETH",
     explorer: "https://optimism-sepolia.blockscout.com",
@@ -559,7 +581,7 @@ export const CHAINS: ReadonlyArray<KnownChain> = [
   // Harmony, shard 1
   { id: 1_666_600_001, family: "harmony" },
   // Harmony Testnet
-  { id: 1_666_700_000, family: "harmony" },
+  { id: 1_666_700_000, isTestnet: true, family: "harmony" },
 ]
 
 const BY_ID = new Map<number | null, KnownChain>(CHAINS.map((chain) => [chain.id, chain]))

@@ -2,11 +2,13 @@ import { tmpdir } from "node:os"
 import { dirname } from "node:path"
 import { counted, formatTime } from "../../../../core/base/format.ts"
 import { nextOf } from "../../../../core/model/cursor.ts"
+import type { Hold } from "../../../../core/model/hold/hold.ts"
 import { endOf } from "../../../../core/model/routing.ts"
 import { rewindCommand } from "../../../../core/runtime/network/rewind-command.ts"
 import type { Restored, RestoredNetwork } from "../../../../core/storage/backup/restore.ts"
 import { PROGRAM } from "../../terminal/hints.ts"
 import { selectedBy } from "../silence/scope.ts"
+import { describeSteps } from "./steps.ts"
 
 const describeNetwork = ({ id, cursor, isLost }: RestoredNetwork, { takenOver }: Restored): string => {
   if (isLost) {
@@ -72,15 +74,14 @@ const REWIND_REPEATS =
 export const describeTime = (time: string): string =>
   `The backup's time is ${time}. Later changes may be missing from it.`
 
-function* describeLostChanges({ time, forgotten, uses }: Restored): Iterable<string> {
+function* describeLostChanges({ time, forgotten, uses, hold }: Restored): Iterable<string> {
   yield "  Resources, lists and the audit log are back to their state in the backup, so repeat any later changes."
-  if (uses.lists) {
+  // Networks that are on hold read nothing until the addresses are back.
+  if (uses.lists && !hold?.networks.length) {
     // A block's timestamp can be earlier than the server's clock.
     const since =
       time === null ? "an earlier time as `since`" : `\`since: "${new Date(Date.parse(time) - 60_000).toISOString()}"\``
     yield `  Addresses that were added later are no longer watched. Add them with changeList, and pass ${since} to find their past payments.`
-    yield "  If a monitor leaves out transfers from listed addresses, as evmDeposits does, list the newer ones before you start, or their transfers are credited."
-    yield "  Addresses that were removed later count again until you remove them again, so check what they have received since their first removal."
   }
   yield "  If you rewound a network after the backup, repeat that rewind, or receivers may lack the matches that it retracted."
   if (forgotten.length === 0) yield REWIND_REPEATS
@@ -90,16 +91,8 @@ function* describeLostChanges({ time, forgotten, uses }: Restored): Iterable<str
 
 function* describeActions({ takenOver, losesRecords }: Restored): Iterable<string> {
   yield '  Deliveries to actions that could repeat a provider call, such as a payout, are parked with the code "restored" until you retry or cancel them.'
-  if (takenOver === null) {
+  if (takenOver === null)
     yield "  Events that your program emitted after the backup are gone, unless they are in an event store of its own."
-    yield "  If it pays out, pause new withdrawals before you start it, and until you have corrected its tables as follows."
-    yield "  If its tables went back too, let the waiting actions run, and cancel every parked payout, because an action may now decide differently."
-    yield "  Then correct your tables in one transaction, so that the withdrawals which your provider has paid are debited once, and the others not at all."
-    yield "  If its tables did not go back, first deal with the parked deliveries, until none is parked, waiting or running."
-    yield "  Withdrawals that are still unfinished have lost their events, so correct them in the same way."
-    yield "  Do not emit a paid withdrawal again, even with the same key, or it can be paid twice."
-    yield "  A customer who repeats a request would emit it too, so enter each paid withdrawal in your tables under its id, and refuse a request whose id is already there."
-  }
   if (losesRecords)
     yield '  Your tables may have later credits. So without an event store of your own, all earlier deliveries to actions are parked with the code "records_lost".'
 }
@@ -116,6 +109,14 @@ function* describeNewGeneration(restored: Restored): Iterable<string> {
   }
   yield "  Feed subscribers get the error STALE_POSITION when they resume. Those that use `follow` get a reset instead, and continue."
   if (uses.actions) yield* describeActions(restored)
+}
+
+function* describeHold({ payouts, networks, text, steps }: Hold): Iterable<string> {
+  yield ""
+  yield `At the next start, ${text}.`
+  if (payouts && networks.length === 0) yield "A program that has neither a ledger nor events with a key is not held."
+  yield `Start the server or your program, where ${PROGRAM} status shows the steps that are left.`
+  yield* describeSteps(steps)
 }
 
 /** What an operator must know after a restore, as lines. */
@@ -151,4 +152,5 @@ export function* describeRestore(restored: Restored): Iterable<string> {
     yield "  before you start, move a new backup of the stopped server, or restore this one with --new-generation."
   }
   if (isNewGeneration) yield* describeNewGeneration(restored)
+  if (restored.hold !== null) yield* describeHold(restored.hold)
 }

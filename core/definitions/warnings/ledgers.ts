@@ -1,0 +1,19 @@
+/* Tells which networks have a ledger: an action, a sink or a reader of the feed that may credit their payments. */
+import type { Catalog } from "../catalog/catalog.ts"
+import type { SinkRegistry } from "../sinks/sink-registry.ts"
+import { ledgersOf } from "./warnings.ts"
+
+interface Definitions {
+  readonly catalog: Catalog
+  readonly sinks: SinkRegistry
+}
+
+/** Whether a network has a payment monitor with a ledger. Without a gate, the feed is its ledger if no sink is. */
+export const hasLedger = (around: Definitions, network: string): boolean =>
+  around.catalog.totals
+    .get(network)
+    ?.payments.values()
+    .some(({ stored: { definition } }) => definition.gate == null || ledgersOf(around, definition).length > 0) ?? false
+
+export const networksWithLedger = (around: Definitions): ReadonlyArray<string> =>
+  [...around.catalog.networks.keys()].filter((network) => hasLedger(around, network))

@@ -1,0 +1,53 @@
+/* Shows and ends the hold, which model/hold/hold.ts explains. */
+import { Effect } from "effect"
+import { isChain } from "../../definitions/catalog/is-chain.ts"
+import { Conflict } from "../../definitions/error.ts"
+import { networksWithLedger } from "../../definitions/warnings/ledgers.ts"
+import { planRelease, releasedOf, type ReleaseOptions } from "../../model/hold/hold.ts"
+import { positionNoun } from "../../model/position-noun.ts"
+import { Engine } from "../../runtime/engine/engine.ts"
+import { isOnHold } from "../../runtime/network/hold.ts"
+import { Storage } from "../../storage/storage.ts"
+
+export const makeHoldCommands = Effect.gen(function* () {
+  const engine = yield* Engine
+  const storage = yield* Storage
+  const { holds, catalog } = engine
+
+  /** Why a network's ledgers may still lack credits or reversals, or null. A pause by the user excuses a network. */
+  const findUnread = Effect.fnUntraced(function* (network: string) {
+    const progress = yield* storage.pipeline(network)
+    if (progress?.paused) return null
+    if (isOnHold(engine, network))
+      return `network ${network} has not read since the restore, so first run \`blockwatcher release --reading\``
+    const head = holds.stored().resumedHeads.get(network)
+    if (head === undefined) return `network ${network} has not seen its chain's head yet, so wait for it, or pause it`
+    if ((yield* storage.invalidation(network)) !== null) return `network ${network} is rolling back, so wait for it`
+    const reached = progress?.checkpoint?.primary ?? -1
+    if (reached >= head) return null
+    const noun = positionNoun(isChain(catalog, network))
+    return `network ${network} has finished ${noun} ${reached} of the ${head} that its chain had when it resumed, so wait until the rest is confirmed and read, or pause it`
+  })
+
+  const requireRescan = Effect.gen(function* () {
+    const unread = yield* Effect.forEach(networksWithLedger(engine), findUnread)
+    // The networks come first, because their rescan adds deliveries.
+    const obstacles = [...unread.filter((text) => text !== null), ...(yield* holds.obstacles)]
+    if (obstacles.length > 0)
+      return yield* new Conflict({ reason: `the books cannot be right yet: ${obstacles.join("; ")}` })
+  })
+
+  const hold = Effect.map(holds.refresh, holds.current)
+
+  const releaseHold = Effect.fn("Resources.releaseHold")(function* (options: ReleaseOptions = {}) {
+    yield* engine.sync
+    const before = yield* hold
+    const plan = planRelease(holds.stored(), before, options)
+    if ("refusal" in plan) return yield* new Conflict({ reason: plan.refusal })
+    if (plan.needsRescan) yield* requireRescan
+    yield* storage.releaseHolds(plan)
+    return releasedOf(before, yield* hold)
+  })
+
+  return { hold, releaseHold }
+})
