@@ -1,4 +1,4 @@
-/* Today's code and the real 0.12.0 never use one database at the same time, and an upgrade leaves a way back. */
+/* Today's code and a real release never use one database at the same time, and an upgrade leaves a way back. */
 import { existsSync } from "node:fs"
 import { join } from "node:path"
 import { assert, describe, layer } from "@effect/vitest"
@@ -19,20 +19,21 @@ const ROOT = join(import.meta.dirname, "../..")
 const PROGRAM = join(import.meta.dirname, "lockout/program.ts")
 const KILLED_UPGRADE = join(ROOT, "test/core/storage/backup/killed-upgrade.ts")
 
-/** A checkout of 0.12.0, and the program in it. */
+/** A checkout of a release, and the program in it. */
 class Released extends Context.Service<Released, { readonly folder: string; readonly program: string }>()(
   "test/Released",
 ) {}
 
-const layerReleased = Layer.effect(
-  Released,
-  Effect.gen(function* () {
-    const folder = yield* checkOut("0.12.0")
-    return { folder, program: yield* copyInto(folder, PROGRAM) }
-  }),
-)
+const layerOf = (release: Parameters<typeof checkOut>[0]) =>
+  Layer.effect(
+    Released,
+    Effect.gen(function* () {
+      const folder = yield* checkOut(release)
+      return { folder, program: yield* copyInto(folder, PROGRAM) }
+    }),
+  )
 
-type Version = "0.12.0" | "today"
+type Version = "released" | "today"
 
 const launch = Effect.fnUntraced(function* (version: Version, settings: Settings) {
   const program = version === "today" ? PROGRAM : (yield* Released).program
@@ -71,9 +72,9 @@ const assertFinishes = Effect.fnUntraced(function* (version: Version, settings: 
   assert.deepStrictEqual(yield* process.stop, texts)
 })
 
-/** Leaves events that wait for the action, as 0.12.0 stores them. */
+/** Leaves events that wait for the action, as the release stores them. */
 const leaveWaiting = Effect.fnUntraced(function* (settings: Settings, texts: ReadonlyArray<string>) {
-  const released = yield* start("0.12.0", { ...settings, action: "waits" })
+  const released = yield* start("released", { ...settings, action: "waits" })
   yield* Effect.forEach(texts, released.emit)
   yield* released.stop
 })
@@ -100,8 +101,8 @@ const variablesOf = (address: string) => ({
   BLOCKWATCHER_DATABASE_URL: address.startsWith("postgres:") ? address : `sqlite:${address}`,
 })
 
-describe.skipIf(!isInHistory("0.12.0"))("an upgrade from 0.12.0", () => {
-  layer(layerReleased, { excludeTestServices: true })((it) => {
+describe.skipIf(!isInHistory("0.13.0"))("an upgrade from 0.13.0", () => {
+  layer(layerOf("0.13.0"), { excludeTestServices: true })((it) => {
     for (const name of DATABASES) {
       const newAddress = name === "SQLite" ? newPath : newDatabase
       const options = { tags: [name] }
@@ -112,7 +113,7 @@ describe.skipIf(!isInHistory("0.12.0"))("an upgrade from 0.12.0", () => {
           Effect.gen(function* () {
             const node = yield* startNode([0, 1, 2])
             const settings = { database: yield* newAddress, network: { url: node.url, token: TOKEN } }
-            const released = yield* start("0.12.0", settings)
+            const released = yield* start("released", settings)
             const format = formatOf(settings.database, "mikro_orm_migrations")
             const before = yield* format
 
@@ -131,7 +132,7 @@ describe.skipIf(!isInHistory("0.12.0"))("an upgrade from 0.12.0", () => {
         () =>
           Effect.gen(function* () {
             const settings: Settings = { database: yield* newAddress, action: "runs" }
-            const released = yield* start("0.12.0", settings)
+            const released = yield* start("released", settings)
             const format = formatOf(settings.database, "mikro_orm_migrations")
             const before = yield* format
 
@@ -145,10 +146,45 @@ describe.skipIf(!isInHistory("0.12.0"))("an upgrade from 0.12.0", () => {
 
             yield* released.stop
             yield* (yield* start("today", settings)).stop
-            assert.match(yield* refusalOf("0.12.0", settings), /written by a newer version.*up to '0029-owed-work'/)
+            assert.match(
+              yield* refusalOf("released", settings),
+              /written by a newer version.*up to '0034-missed-blocks'/,
+            )
           }),
         options,
       )
+
+      it.effect(
+        `on ${name} loses nothing if it is killed, and leaves a backup that 0.13.0 restores`,
+        () =>
+          Effect.gen(function* () {
+            const database = yield* newAddress
+            yield* leaveWaiting({ database }, ["a"])
+
+            const killed = yield* launchNode([KILLED_UPGRADE, database, "0035-"], { cwd: ROOT, env: {} })
+            assert.strictEqual(yield* killed.ended, "SIGKILL", killed.output.stderr)
+            // The database still has the old format.
+            yield* leaveWaiting({ database }, ["b"])
+            yield* assertFinishes("today", { database }, ["a", "b"])
+
+            const [file, restored] = [yield* newPath, yield* newAddress]
+            yield* runCommand(ROOT, ["backup", "--before-upgrade", file], variablesOf(database), 0)
+            // A new generation would park both events for an operator.
+            yield* runCommand((yield* Released).folder, ["restore", "--move", file], variablesOf(restored), 0)
+            yield* assertFinishes("released", { database: restored }, ["a", "b"])
+          }),
+        options,
+      )
+    }
+  })
+})
+
+// It is the last release whose event store has other tables.
+describe.skipIf(!isInHistory("0.12.0"))("an upgrade of an event store from 0.12.0", () => {
+  layer(layerOf("0.12.0"), { excludeTestServices: true })((it) => {
+    for (const name of DATABASES) {
+      const newAddress = name === "SQLite" ? newPath : newDatabase
+      const options = { tags: [name] }
 
       it.effect(
         `is refused while that uses the same event store on ${name}, and locks it out until the guide's step back`,
@@ -158,7 +194,7 @@ describe.skipIf(!isInHistory("0.12.0"))("an upgrade from 0.12.0", () => {
             // Each has its own runtime's database, which therefore cannot tell.
             const old: Settings = { database: yield* newPath, eventStore, action: "waits" }
             const current: Settings = { database: yield* newPath, eventStore, action: "runs" }
-            const released = yield* start("0.12.0", old)
+            const released = yield* start("released", old)
             const format = formatOf(eventStore, "blockwatcher_migrations")
             const before = yield* format
 
@@ -167,31 +203,10 @@ describe.skipIf(!isInHistory("0.12.0"))("an upgrade from 0.12.0", () => {
 
             yield* Effect.andThen(released.emit("a"), released.stop)
             yield* assertFinishes("today", current, ["a"])
-            assert.match(yield* refusalOf("0.12.0", old), /event store program.*newer version.*up to '0002-actions'/)
+            assert.match(yield* refusalOf("released", old), /event store program.*newer version.*up to '0002-actions'/)
 
             yield* query(eventStore, printed("docs/guides/upgrading.md", "sql", "blockwatcher_migrations"))
-            yield* start("0.12.0", old)
-          }),
-        options,
-      )
-
-      it.effect(
-        `on ${name} loses nothing if it is killed, and leaves a backup that 0.12.0 restores`,
-        () =>
-          Effect.gen(function* () {
-            const database = yield* newAddress
-            yield* leaveWaiting({ database }, ["a"])
-
-            const killed = yield* launchNode([KILLED_UPGRADE, database, "0030-lockout"], { cwd: ROOT, env: {} })
-            assert.strictEqual(yield* killed.ended, "SIGKILL", killed.output.stderr)
-            // The database still has the old format.
-            yield* leaveWaiting({ database }, ["b"])
-            yield* assertFinishes("today", { database }, ["a", "b"])
-
-            const [file, restored] = [yield* newPath, yield* newAddress]
-            yield* runCommand(ROOT, ["backup", "--before-upgrade", file], variablesOf(database), 0)
-            yield* runCommand((yield* Released).folder, ["restore", file], variablesOf(restored), 0)
-            yield* assertFinishes("0.12.0", { database: restored }, ["a", "b"])
+            yield* start("released", old)
           }),
         options,
       )

@@ -22,8 +22,7 @@ const refusalBeside = Effect.fnUntraced(function* (release: Release, renewal: st
   return (yield* Effect.flip(Layer.build(layerPostgres({ url })))).message
 })
 
-// 0.13.0 has today's tables.
-it.live.each(RELEASES.filter((release) => isSince(release, "b9a265bb") && release !== "0.13.0"))(
+it.live.each(RELEASES.filter((release) => isSince(release, "b9a265bb")))(
   "a server does not start while one of %s renews its leases",
   (release) =>
     Effect.gen(function* () {
