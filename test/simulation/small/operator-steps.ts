@@ -143,13 +143,15 @@ export const makeOperatorSteps = (scene: Scene, server: Server, ledger: Ledger, 
     server.stored = takenOver === null ? networks : [...networks, ...later]
     if (way !== "lost file" && layout.deletions > deletions) ledger.noteReturnedMonitors?.()
     if (!isNewGeneration) return
+    server.doubts.note("restored")
     // Taking over keeps the list and the books. Only a network that was deleted after the backup starts a new generation.
-    if (takenOver !== null) return
+    if (takenOver !== null) return server.insist(server.doubts.release)
     // A network that the backup lacks sends no reset, so the manual has receivers check its matches themselves.
     if (later.length > 0) oracle.excuseOrphans()
     noteLoss?.(networks.length)
     for (const customer of left) memberships.set(customer, ALWAYS)
     for (const customer of joined) await addWithPast(customer)
+    await server.insist(server.doubts.release)
     for (const { network, after } of forgotten) await server.insist(rewindTo(network, after.primary))
     // Only the lost file knew whether a rewind, or a fork that the chain has left again, took back a block of the backup.
     if (way === "lost file" && (hasRewound || chain.mayHaveReturned()))
@@ -184,7 +186,7 @@ export const makeOperatorSteps = (scene: Scene, server: Server, ledger: Ledger, 
       await sleep(random.between(0, STEP_MS))
       await server.insist(Resources.use(({ resumeNetwork }) => resumeNetwork(id)))
     },
-    "review failures": () => server.ask(ledger.review),
+    "review failures": () => server.ask(Effect.andThen(ledger.review, server.doubts.release)),
     "back up or restore": () => (backup === null ? backUp() : restoreBackup(backup)),
   } satisfies Steps
 }

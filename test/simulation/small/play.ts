@@ -23,6 +23,7 @@ import { startChain as bitcoin } from "./chains/bitcoin.ts"
 import { startChain as evm } from "./chains/evm.ts"
 import { startChain as solana } from "./chains/solana.ts"
 import { startExchange } from "./exchange/ledger.ts"
+import { releaseNewDatabase } from "./hold.ts"
 import { makeLayoutSteps } from "./layout-steps.ts"
 import { Layout } from "./layout.ts"
 import { playLists } from "./lists/play.ts"
@@ -92,9 +93,11 @@ const settle = async (scene: Scene, server: Server, ledger: Ledger, chain: Chain
     if (deadline - Date.now() < PATIENCE_MS / 2) await server.ask(backfillUnsent(scene, ledger))
     const unfinished = await server.ask(ledger.review)
     await ledger.redeploy?.(server)
+    const hold = await server.ask(server.doubts.release)
     const networks = await server.ask(Resources.use((resources) => resources.networks))
     const wrong = [...ledger.differences()]
     if (unfinished !== 0) wrong.push(`${unfinished} deliveries are unfinished`)
+    if (hold !== null) wrong.push(hold.text)
     if (networks === null) wrong.push("the networks cannot be read")
     for (const { id, checkpoint, state, error } of networks ?? []) {
       // A network whose monitors left before its first block never starts.
@@ -133,7 +136,9 @@ const play = async (seed: number, scene: Scene, ledger: Ledger) => {
   )
   scene.oracle.demand(totalOf(server.waits))
   await chain.minePast()
+  server.doubts.note("new_database")
   await server.start()
+  await server.insist(releaseNewDatabase)
   // If the past is read from a faulty node, a later fork or rewind could hide what went wrong.
   if (!chain.areNodesWell()) await sleep(2 * STEP_MS).then(check)
   for (const name of drawSteps(random, kinds, deployOf(seed, kinds.deploy))) {

@@ -5,6 +5,7 @@ import { SECRET } from "../restore/proxy.ts"
 import type { SimulatedProcess } from "../world/processes.ts"
 import { sleep } from "../world/scheduler.ts"
 import { CUSTOMERS } from "./chains/chain.ts"
+import { Doubts } from "./hold.ts"
 import { Instance } from "./instance.ts"
 import { ALWAYS } from "./oracle.ts"
 import { type Command, heal, type Ledger, type Scene, STEP_MS } from "./scene.ts"
@@ -28,6 +29,7 @@ export class Server {
   instance!: Instance
   /** The networks that were in the database after the last start, or that a restore has brought back since. */
   stored: ReadonlyArray<string> = []
+  readonly doubts: Doubts
   readonly #scene: Scene
   readonly #ledger: Ledger
   readonly #settings
@@ -36,6 +38,7 @@ export class Server {
     this.#scene = scene
     this.#ledger = ledger
     this.waits = waits
+    this.doubts = new Doubts(scene)
     const random = scene.randomFor("settings")
     this.#settings = {
       drainTimeoutMs: random.pick([100, 2000]),
@@ -105,7 +108,9 @@ export class Server {
     const { layout, oracle, log } = this.#scene
     const { runtime } = (this.instance = new Instance(this.#scene, (pid) => this.#layer(pid)))
     log(`process ${this.process.pid} starts with the waits ${JSON.stringify(this.waits)}: ${layout.toString()}`)
-    const stored = (await this.process.run(() => runtime.runPromise(storedNetworks))) ?? this.stored
+    const stored =
+      (await this.process.run(() => runtime.runPromise(Effect.andThen(this.doubts.check, storedNetworks)))) ??
+      this.stored
     // The manual allows deleting a network only once its last block is final, and pruning does not wait for that.
     if (layout.prunes && this.stored.some((id) => !stored.includes(id))) oracle.excuseOrphans()
     this.stored = stored

@@ -129,7 +129,7 @@ export const startExchange = Effect.fnUntraced(function* (scene: Scene) {
     // An event that was emitted again after a restore is parked before any run has seen it, so only its payload tells.
     const payout = payoutOfEvent.get(event) ?? (delivery.payload as { readonly payout?: string } | null)?.payout
     log(`the operator looks at ${payout ?? id}: ${code}`)
-    if (code === "maybe_duplicate") return
+    if (code === "maybe_duplicate" || code === "held") return
     if (code === "outcome_unknown") {
       const { key } = (yield* actions.calls([delivery])).get(id)!.at(-1)!
       const paid = bank.payments.find((payment) => payment.key === key)

@@ -13,6 +13,7 @@ import type { Postgres } from "../../../support/postgres.ts"
 import { temporaryDatabase } from "../../database.ts"
 import { MEDIAN_BLOCKS } from "../chains/bitcoin.ts"
 import type { Snapshot, StartChain, Transfer } from "../chains/chain.ts"
+import { releaseNewDatabase } from "../hold.ts"
 import { type Scene, STEP_MS } from "../scene.ts"
 import { type ListId, ListOracle, LISTS, type Moment } from "./oracle.ts"
 import { NETWORK, Program, type Setup } from "./program.ts"
@@ -68,6 +69,7 @@ class Play {
     for (let i = 0; i < confirmations + 2; i++) await this.#mine([])
     try {
       await this.#start()
+      await this.#program.ask(releaseNewDatabase)
       await this.#catchUp()
       const change = () => this.#change()
       const kinds = [change, change, change, () => this.#interruptOrRecover(), () => this.#fork()]

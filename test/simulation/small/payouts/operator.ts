@@ -60,7 +60,7 @@ export const followReason = Effect.fnUntraced(function* (
     (other) =>
       other.action !== "credit" &&
       isUnfinished(other) &&
-      (other.state !== "parked" || other.code === "outcome_unknown"),
+      (other.state !== "parked" || other.code === "outcome_unknown" || other.code === "held"),
   )
 
   const finishPayout = Effect.gen(function* () {

@@ -17,6 +17,7 @@ import { sleep } from "../../world/scheduler.ts"
 import { MEDIAN_BLOCKS } from "../chains/bitcoin.ts"
 import type { Block, StartChain, Transfer } from "../chains/chain.ts"
 import { type Bank, LONGEST_DELAY_MS, startBank } from "../exchange/bank.ts"
+import { Doubts, releaseNewDatabase } from "../hold.ts"
 import { Instance } from "../instance.ts"
 import { type Command, type Scene, STEP_MS, type Steps } from "../scene.ts"
 import { Trigger } from "../trigger.ts"
@@ -44,6 +45,7 @@ interface Backup {
 class Play {
   readonly #setup: Setup
   readonly #oracle: PayoutOracle
+  readonly #doubts: Doubts
   readonly #credits = new Trigger()
   readonly #triggers: ReadonlyArray<Trigger>
   /** The deposits for which this process has called the bank. */
@@ -61,6 +63,7 @@ class Play {
   constructor(setup: Setup, oracle: PayoutOracle) {
     this.#setup = setup
     this.#oracle = oracle
+    this.#doubts = new Doubts(setup)
     this.#triggers = [this.#credits, Trigger.ofRequestsTo(setup.bank.url)]
   }
 
@@ -87,7 +90,9 @@ class Play {
 
     this.#mine(0)
     this.#mine()
+    this.#doubts.note("new_database")
     await this.#start()
+    await this.#ask(releaseNewDatabase)
     for (const name of random.shuffle(names)) {
       reach(`payouts: ${name}`)
       await steps[name]!()
@@ -118,7 +123,7 @@ class Play {
       onCall: (amount: number) => void this.#called.add(amount),
     }
     this.#instance = new Instance(this.#setup, () => programLayer(this.#setup, hooks))
-    await this.#ask(Effect.void)
+    await this.#ask(this.#doubts.release)
   }
 
   #addBlock(transfers: ReadonlyArray<Transfer>): void {
@@ -205,6 +210,7 @@ class Play {
     this.#called.clear()
     if (random.chance(0.6)) return
     reach("payouts: the bank forgets its keys")
+    this.#doubts.note("left_open")
     await sleep(DAY_MS + STEP_MS)
   }
 
@@ -243,6 +249,7 @@ class Play {
       const onChain = amountsIn(chain.blocks())
       const cause = way === "without the tables" ? "restore without the tables" : "restore"
       this.#oracle.note(cause, deposits)
+      this.#doubts.note("restored")
       this.#restoredAt = Date.now()
       this.#restores.push({ cause, lastBlock: this.#head + (chain.plugin.name === "bitcoin-rpc" ? MEDIAN_BLOCKS : 0) })
       this.#oracle.noteForgotten(deposits.filter((amount) => !onChain.includes(amount)))
@@ -259,7 +266,7 @@ class Play {
     return (await this.#ask(Actions.use(({ list }) => list({ limit: 1000 })))).deliveries
   }
 
-  /** Follows the reason of each parked delivery. Returns the deliveries that were unfinished. */
+  /** Follows the reason of each parked delivery, and then tries to end any hold. Returns the deliveries that were unfinished. */
   async #review(): Promise<ReadonlyArray<DeliveryView>> {
     const { bank, books, reach, report } = this.#setup
     const unfinished = (await this.#deliveries()).filter(isUnfinished)
@@ -269,13 +276,14 @@ class Play {
       while (bank.inProgress > 0)
       const all = await this.#deliveries()
       const delivery = all.find((one) => one.id === id)!
-      if (delivery.state !== "parked") continue
+      if (delivery.state !== "parked" || delivery.code === "held") continue
       const amount = depositOf(delivery)
       reach(`payouts: ${delivery.action} is parked as ${delivery.code}`)
       const fault = this.#oracle.faultOfParking(amount, delivery.code!, books.pageOf(amount))
       if (fault !== null) report(fault)
       await this.#ask(followReason(this.#setup, delivery, all))
     }
+    await this.#ask(this.#doubts.release)
     return unfinished
   }
 
@@ -287,12 +295,12 @@ class Play {
       await sleep(STEP_MS * Math.max(1, round / 4))
       const hasCaughtUp = (await this.#checkpoint()) >= this.#head
       unfinished = await this.#review()
-      const isIdle = hasCaughtUp && unfinished.length === 0
+      const isIdle = hasCaughtUp && unfinished.length === 0 && (await this.#ask(this.#doubts.check)) === null
       if (isIdle && wasIdle) return
       wasIdle = isIdle
     }
     const described = unfinished.map((one) => `${one.action} of ${depositOf(one)} is ${one.state}: ${one.reason}`)
-    this.#setup.report(`it does not end: ${described.join("; ") || "the network stays behind"}`)
+    this.#setup.report(`it does not end: ${described.join("; ") || "the network stays behind, or a hold stays"}`)
   }
 }
 
