@@ -10,6 +10,7 @@ export interface StuckAction {
     | "action_missing"
     | "action_repeat_refused"
     | "action_writes_lost"
+    | "on_hold"
   readonly text: string
   readonly remedy: string
   /** How many parked deliveries it stands for, if any. */

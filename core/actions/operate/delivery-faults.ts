@@ -64,6 +64,16 @@ const findMaybeDuplicates = Effect.fnUntraced(function* (
   return [{ name, cause: "action_maybe_duplicate", text, remedy, since, parked: count }]
 })
 
+const findHeld = Effect.fnUntraced(function* (
+  stores: ReadonlyArray<Store>,
+  name: string,
+): Effect.fn.Return<ReadonlyArray<StuckAction>, StoreFailed> {
+  const { count, text: deliveries, since } = yield* countInStores(stores, name, "parked", "held")
+  if (count === 0) return []
+  const text = `it has ${deliveries} on hold`
+  return [{ name, cause: "on_hold", text, remedy: CAUSES.on_hold.remedy, since, parked: count }]
+})
+
 export const findStuck = Effect.fnUntraced(function* (
   names: ReadonlyArray<string>,
   parts: ProcessParts,
@@ -76,7 +86,7 @@ export const findStuck = Effect.fnUntraced(function* (
   const limits = { attempts: FAILING.attempts, createdBy: Math.floor(now - FAILING.ageMs) }
   for (const name of names) {
     if (missing.some((one) => one.name === name)) continue
-    found.push(...(yield* findMaybeDuplicates(stores, name)))
+    found.push(...(yield* findMaybeDuplicates(stores, name)), ...(yield* findHeld(stores, name)))
     for (const store of stores) {
       const row = yield* store.read("read a failing delivery", (session) => readFailing(session, name, limits))
       if (row === null) continue

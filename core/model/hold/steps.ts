@@ -35,7 +35,9 @@ export const textOf = ({ cause, missingSince }: HoldRecord, { payouts, networks 
   return `${text}. Records may be missing since ${missingSince === null ? "an unknown time" : timeOf(missingSince)}`
 }
 
-const PAUSE = "Until you have finished, pause any withdrawals that do not go through this database's actions."
+const OTHER_WITHDRAWALS = "any withdrawals that do not go through this database's actions"
+const PAUSE = `Until you have finished, pause ${OTHER_WITHDRAWALS}.`
+const OTHERWISE_PAUSE = `Otherwise, pause ${OTHER_WITHDRAWALS} until you have finished.`
 
 const NEW_GENERATION =
   "If it is an older copy, stop every process that uses it, and set BLOCKWATCHER_DATABASE_URL to it, with its ?schema= if it has one. " +
@@ -111,13 +113,13 @@ export const stepsOf = (record: HoldRecord, waiting: Waiting, hasLedger: boolean
     case "commits_lost":
       return stepsAfterLoss(record, waiting, hasLedger)
     case "tables_replaced":
-      return [nothingLost("a planned move"), PAUSE, NEW_GENERATION]
+      return [nothingLost("a planned move"), OTHERWISE_PAUSE, NEW_GENERATION]
     case "left_open":
-      return [nothingLost("a crash"), PAUSE, NEW_GENERATION]
+      return [nothingLost("a crash"), OTHERWISE_PAUSE, NEW_GENERATION]
     case "event_store_replaced":
       return [
         nothingLost("a planned move"),
-        PAUSE,
+        OTHERWISE_PAUSE,
         'If the event store is an older copy, follow "Only your own tables were restored" in the guide "Back up and restore". ' +
           "In short, cancel each payout of the copy in `blockwatcher actions list --state parked`, and run `blockwatcher actions repair ACTION` for each ledger.",
         correctBooks(record),
@@ -126,7 +128,7 @@ export const stepsOf = (record: HoldRecord, waiting: Waiting, hasLedger: boolean
     case "new_database":
       return [
         "If the ledger is new too, as at a first start, run `blockwatcher release`, and you are done. Each network's start is fixed, so no payment is missed while it waits.",
-        PAUSE,
+        OTHERWISE_PAUSE,
         "If the ledger has credits, this is not its database. Stop the program, and point it at the right one, or restore a backup with `blockwatcher restore FILE`.",
         "If you have neither, list every address and own wallet, and run `blockwatcher release`. Then run `blockwatcher reconcile` from before the ledger's newest credit, with an export of its table in --rows, and follow the advice.",
       ]

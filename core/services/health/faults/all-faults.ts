@@ -116,13 +116,13 @@ const HALTED = ["failed", "parked"] as const
 const ofAction = ({ name, counts }: ActionView, stuck: ReadonlyArray<StuckAction>): ReadonlyArray<Fault> =>
   HALTED.flatMap((state) => {
     const stores = counts.filter((one) => one.state === state)
-    // Possible duplicates and the deliveries of a missing action have faults of their own, with other advice.
-    const explained = stuck.find((one) => one.name === name && one[state])?.[state] ?? 0
-    const duplicates = state === "parked" ? explained : 0
+    // Possible duplicates, held deliveries and those of a missing action have faults of their own, with other advice.
+    const own = stuck.filter((one) => one.name === name && one[state])
+    const explained = own.reduce((sum, one) => sum + one[state]!, 0)
+    const hasDuplicates = state === "parked" && own.some(({ cause }) => cause !== "on_hold")
     const total = stores.reduce((sum, { deliveries }) => sum + deliveries, 0) - explained
     if (total <= 0) return []
-    const caution =
-      duplicates === 0 ? "" : " besides its possible duplicates, which you must settle before any bulk retry"
+    const caution = hasDuplicates ? " besides its possible duplicates, which you must settle before any bulk retry" : ""
     const isCapped = stores.some(({ deliveries }) => deliveries >= COUNTED)
     return faultOf(`action_${state}`, {
       kind: "action",
@@ -223,7 +223,7 @@ export const faultsFrom = Effect.fnUntraced(function* (
     ...(yield* resources.leftovers).map(ofLeftover),
     ...ofBlindActions(troubles),
     ...parts.actions.flatMap((action) => ofAction(action, parts.stuckActions)),
-    ...parts.stuckActions.map(ofStuckAction),
+    ...parts.stuckActions.filter(({ cause }) => cause !== "on_hold").map(ofStuckAction),
     ...incomplete,
   ]
   return {
