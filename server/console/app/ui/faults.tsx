@@ -74,6 +74,12 @@ export const byResource = (faults: ReadonlyArray<Fault>): ReadonlyMap<string, Re
     ({ kind, resource }) => `${kind} ${resource}`,
   )
 
+/** A remedy, in which the parts between backticks are code. */
+export const WithCode = ({ text }: { readonly text: string }) =>
+  visible(text)
+    .split("`")
+    .map((part, i) => (i % 2 === 0 ? part : <code key={i}>{part}</code>))
+
 /** The row of one resource's faults. `isNamed` is false on its own page, where the remedies are unfolded. */
 export const FaultRow = ({ faults, isNamed }: { readonly faults: ReadonlyArray<Fault>; readonly isNamed: boolean }) => {
   const mayEdit = useHasScope("ADMIN")
@@ -102,9 +108,7 @@ export const FaultRow = ({ faults, isNamed }: { readonly faults: ReadonlyArray<F
               )}
             </summary>
             <p className="muted">
-              {visible(remedy)
-                .split("`")
-                .map((part, j) => (j % 2 === 0 ? part : <code key={j}>{part}</code>))}
+              <WithCode text={remedy} />
             </p>
           </details>
         ))}

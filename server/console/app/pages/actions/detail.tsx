@@ -39,6 +39,7 @@ const REMEDIES: Readonly<Record<string, string>> = {
   call_diverged: "Fix the action and retry, or correct the data and cancel",
   crashed: "Fix what ends the process, then retry",
   payload_unreadable: "Deploy a version that reads the payload, then retry",
+  held: "Release the hold on the overview. It then runs by itself",
   restored: "Ask the providers whether it ran after the backup, then retry or cancel",
   returned: "Cancel if an earlier delivery has paid or still can, and retry only if none has",
   records_lost: "Look in your tables whether it ran after the backup, and retry only if it did not",

@@ -1,5 +1,6 @@
 import { Link } from "wouter"
 import { graphql, type ResultOf } from "../../api/graphql.ts"
+import { useHold } from "../../api/hold.ts"
 import { useApi } from "../../api/queries.ts"
 import { request } from "../../api/request.ts"
 import { WithScope } from "../../shell/caller.tsx"
@@ -185,18 +186,23 @@ export default function NetworkPage({ id }: { readonly id: string }) {
   const settings = useApi(SETTINGS, { id })
   const network = query.data?.network
   const seed = settings.data?.network?.seed
+  const isHeld = useHold({ enabled: network?.state === "PAUSED" }).data?.hold?.networks.includes(id) === true
   const actions = network && (
     <>
-      <WithScope scope="OPERATE">
-        <PauseButton
-          name={id}
-          state={network.state}
-          onPause={() => request(PAUSE, { id })}
-          onResume={() => request(RESUME, { id })}
-        >
-          Its monitors see nothing until you resume it. It then continues where it stopped.
-        </PauseButton>
-      </WithScope>
+      {isHeld && network.state === "PAUSED" ? (
+        <LinkButton href={paths.overview()}>Open the hold</LinkButton>
+      ) : (
+        <WithScope scope="OPERATE">
+          <PauseButton
+            name={id}
+            state={network.state}
+            onPause={() => request(PAUSE, { id })}
+            onResume={() => request(RESUME, { id })}
+          >
+            Its monitors see nothing until you resume it. It then continues where it stopped.
+          </PauseButton>
+        </WithScope>
+      )}
       <WithScope scope="ADMIN">
         <DeleteButton
           name={id}

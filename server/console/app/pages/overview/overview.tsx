@@ -2,7 +2,7 @@ import { type Incidents, silencesInForce, useIncidents } from "../../api/inciden
 import { useApi } from "../../api/queries.ts"
 import { paths } from "../../shell/paths.ts"
 import { LinkButton } from "../../ui/button.tsx"
-import { useFaults } from "../../ui/faults.tsx"
+import { type Fault, useFaults } from "../../ui/faults.tsx"
 import { Loaded } from "../../ui/loaded.tsx"
 import { Notice } from "../../ui/notice.tsx"
 import { Page, Section } from "../../ui/page.tsx"
@@ -14,12 +14,15 @@ import { Activity } from "./activity.tsx"
 import { AllWell } from "./all-well.tsx"
 import { Attention } from "./attention.tsx"
 import { FirstSteps } from "./first-steps.tsx"
+import { HoldNotice } from "./hold.tsx"
 import { Networks, NETWORKS } from "./networks.tsx"
 import { Sinks, SINKS } from "./sinks.tsx"
 import { Watched } from "./watched.tsx"
 import "./overview.css"
 
 const ids = (all: ReadonlyArray<{ readonly id: string }>) => all.map(({ id }) => id)
+
+const isHold = ({ cause }: Fault): boolean => cause === "on_hold"
 
 const isCalm = (incidents: Incidents): boolean => {
   const { firing, unacknowledged, enabled } = incidents
@@ -56,7 +59,8 @@ export const Overview = () => {
         }
       </Loaded>
       <Loaded query={faults}>{() => null}</Loaded>
-      <Attention incidents={incidents.data} faults={faults.data?.faults}>
+      <HoldNotice hasFault={faults.data?.faults.some(isHold) ?? false} />
+      <Attention incidents={incidents.data} faults={faults.data?.faults.filter((fault) => !isHold(fault))}>
         {isWatching && <NewestMatches />}
       </Attention>
       {isWatching && <FaultsHint />}
