@@ -5,6 +5,7 @@ import { Context, Effect, Layer } from "effect"
 import type { Address } from "viem"
 import { Actions, Blockwatcher, layerSqlite } from "../../core/index.ts"
 import evmRpc from "../../plugins/sources/evm-rpc/index.ts"
+import { sql } from "../core/storage/backup/databases.ts"
 import { ACCOUNT, anvil } from "../support/anvil.ts"
 import { listen } from "../support/listen.ts"
 import { ACTION_RISKS, makeLog } from "../support/payment-risks.ts"
@@ -35,7 +36,7 @@ const startRelayer = Effect.gen(function* () {
   return Object.assign(relayer, { url })
 })
 
-it.live("examples/pause.ts pauses once, through lost answers, a restart, a reorg and more alarms", () =>
+it.live("examples/pause.ts pauses once, through lost answers, a long crash, a reorg and more alarms", () =>
   Effect.gen(function* () {
     const [node, relayer, path] = yield* Effect.all([anvil(), startRelayer, databaseFile])
     const chain = new StandardContracts(node)
@@ -75,6 +76,8 @@ it.live("examples/pause.ts pauses once, through lost answers, a restart, a reorg
       }),
     )
     relayer.losesAnswers = false
+    // The database looks as after a crash a day ago, which must not keep the breaker from pausing.
+    sql(path, "update blockwatcher_signs_of_life set has_stopped = 0, seen_at = seen_at - 86400000")
     const hasQueued = yield* start
     yield* hasQueued(1)
 
