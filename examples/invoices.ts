@@ -103,4 +103,4 @@ const starting = Blockwatcher.start({
   resources: { networks: [devnet], lists: [{ id: "invoices", values: [] }] },
 })
 export const shop = await starting
-process.once("SIGTERM", () => shop.stop().then(() => pool.end()))
+for (const signal of ["SIGINT", "SIGTERM"]) process.once(signal, () => shop.stop().then(() => pool.end()))

@@ -13,15 +13,13 @@ import { makeLedgerProject } from "./support/webhook-ledger.ts"
 
 const PAGE = "docs/guides/backups.md"
 const { command, shown } = pageBlocks(PAGE)
-const SINCE = /since: "[^"]+"/
 
 it.live(
   "the guide's ledger equals the chain after a lost database, a takeover and a move to PostgreSQL",
   () =>
     Effect.gen(function* () {
       const { run, url, startLedger, serve, deposit, reorg, amounts } = yield* makeLedgerProject(PAGE)
-      const addCarol = (since: string) =>
-        wait(() => graphqlData(url, replaced(printed(PAGE, "graphql", "changeList"), SINCE, since)))
+      const addCarol = wait(() => graphqlData(url, printed(PAGE, "graphql", "changeList")))
       const ledger = yield* startLedger
       const lost = yield* serve()
 
@@ -30,7 +28,7 @@ it.live(
       assertShows(yield* run(command("backup nightly.db")), shown("Backed up"))
 
       yield* deposit(BOB, 75n, 120)
-      yield* addCarol("")
+      yield* addCarol
       yield* deposit(CAROL, 60n, 140)
       yield* deposit(ALICE, 100n, 160)
       yield* untilShown(ledger, "in block 160")
@@ -42,12 +40,13 @@ it.live(
       const report = yield* run(command("restore nightly.db"))
       assertShows(report, shown("Restored nightly.db"))
       const restored = yield* serve()
+      assert.include(yield* run("npx blockwatcher status || true"), "network eth waits for an operator")
+      yield* addCarol
+      assert.deepStrictEqual(yield* amounts, [400, 75, 60, 100])
+
+      yield* run(command("blockwatcher release"))
       yield* untilShown(ledger, shown("reset eth"))
       yield* waitForCheckpoint(url, "eth", 161)
-      assert.deepStrictEqual(yield* amounts, [400, 75])
-
-      yield* addCarol(SINCE.exec(report)![0])
-      yield* untilShown(ledger, shown("reset eth") + shown("in block 140"))
       assertShows(yield* run(command("reconcile")), shown("equals the chain"))
 
       yield* restored.stop

@@ -87,6 +87,7 @@ it.live("the service credits nothing twice after blockwatcher's tables alone are
     assert.include(yield* run(`${setUrl}npx blockwatcher restore nightly.db`), 'parked with the code "records_lost"')
     assert.isBelow((yield* records).length, countWithBob)
     yield* start
+    yield* run("npx blockwatcher release")
     yield* waitUntilRead(213)
     const parked = query("select 1 from blockwatcher.blockwatcher_action_deliveries where code = 'records_lost'")
     yield* waitFor("Bob's deposit is parked", parked, (rows) => rows.length > 0)
