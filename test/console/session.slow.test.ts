@@ -1,4 +1,4 @@
-import { Redacted } from "effect"
+import { Effect, Redacted } from "effect"
 import type { Page } from "playwright-core"
 import { assert, beforeEach, describe, it, onTestFinished } from "vitest"
 import { serveFake } from "../server/serve-fake.ts"
@@ -12,6 +12,7 @@ import {
   statusOf,
 } from "../support/graphiql.ts"
 import { PATH, HOSTS, serve, startScripted, TOKEN } from "../server/mount/hosts.ts"
+import { launchCachingBrowser } from "../support/browser.ts"
 import { waitUntilAsync } from "../support/wait.ts"
 import { assertAccessible, fill, press, tokenOf, useConsole } from "./support.ts"
 
@@ -133,6 +134,15 @@ describe("the sign-in link", () => {
     assert.strictEqual(await statusOfTab(graphiql), 200)
   })
 
+  it("works in a browser that forbids storage, until the page is loaded again", async () => {
+    const page = await open("about:blank")
+    await page.addInitScript(`for (const name of ["localStorage", "sessionStorage"])
+      Object.defineProperty(window, name, { get() { throw new DOMException("Access is denied.", "SecurityError") } })`)
+    await page.goto(`${app.consoleUrl}#token=${ADMIN}`)
+    await reloading([page], () => signOut(page))
+    await asksForToken(page)
+  })
+
   it("takes a token with signs, whether they are escaped or not", async () => {
     const token = "a+b/c&d=="
     const { base } = await serve(HOSTS.Effect, (await startScripted()).runtime, { token })
@@ -149,7 +159,7 @@ describe("signing out", () => {
     const first = await signIn(await open(app.consoleUrl))
     const second = await signIn(await open(app.consoleUrl), tokenOf("operate"))
     const third = await signIn(await open(app.consoleUrl))
-    // As the editor does. The dialog is dismissed, which means to stay.
+    // The monitor's editor does the same. To dismiss the dialog means to stay on the page.
     await third.evaluate(`addEventListener("beforeunload", (event) => event.preventDefault())`)
     third.on("dialog", (dialog) => dialog.dismiss())
 
@@ -171,6 +181,24 @@ describe("signing out", () => {
     await away.goBack()
     await asksForToken(away)
   })
+
+  it("reaches a page that comes back from the back/forward cache", () =>
+    Effect.gen(function* () {
+      const { context } = yield* launchCachingBrowser
+      yield* Effect.promise(async () => {
+        const graphiql = await context.newPage()
+        graphiql.setDefaultTimeout(90_000)
+        await graphiql.goto(app.url)
+        await enterToken(graphiql)
+        await graphiql.evaluate(`addEventListener("pageshow", ({ persisted }) => (sessionStorage.cached = persisted))`)
+        await graphiql.goto(`${app.consoleUrl}#token=${ADMIN}`)
+        await reloading([graphiql], () => signOut(graphiql))
+
+        await reloading([graphiql], () => graphiql.evaluate("history.back()"))
+        assert.strictEqual(await graphiql.evaluate("sessionStorage.cached"), "true")
+        assert.strictEqual(await statusOfTab(graphiql), 401)
+      })
+    }).pipe(Effect.scoped, Effect.runPromise))
 
   it.each([
     ["with headers that are not persisted", "Off"],

@@ -12,13 +12,15 @@ export interface TestBrowser {
   readonly outside: Array<string>
 }
 
-/** Starts Chromium; it ends with the scope. */
-export const launchBrowser: Effect.Effect<TestBrowser, never, Scope.Scope> = Effect.gen(function* () {
+/** Starts Chromium, with or without its back/forward cache; it ends with the scope. */
+const launch = Effect.fnUntraced(function* (hasPageCache: boolean): Effect.fn.Return<TestBrowser, never, Scope.Scope> {
   const browser = yield* Effect.acquireRelease(
     Effect.promise(() =>
       chromium.launch({
         executablePath: programPath("chromium"),
+        ignoreDefaultArgs: hasPageCache ? ["--disable-back-forward-cache"] : [],
         args: [
+          ...(hasPageCache ? ["--enable-bfcache"] : []),
           "--disable-gpu",
           "--disable-dev-shm-usage",
           "--disable-background-networking",
@@ -52,3 +54,9 @@ export const launchBrowser: Effect.Effect<TestBrowser, never, Scope.Scope> = Eff
   )
   return { context, outside }
 })
+
+/** Starts Chromium; it ends with the scope. */
+export const launchBrowser = launch(false)
+
+/** Starts Chromium with its back/forward cache. Playwright cannot drive a page that comes from there until it has loaded again. */
+export const launchCachingBrowser = launch(true)
