@@ -89,10 +89,13 @@ function* describeLostChanges({ time, forgotten, uses, hold }: Restored): Iterab
   yield "  They get no reset. Check all their matches at each receiver, for example with reconcile."
 }
 
-function* describeActions({ takenOver, losesRecords }: Restored): Iterable<string> {
+function* describeActions({ takenOver, losesRecords, hold }: Restored): Iterable<string> {
   yield '  Deliveries to actions that could repeat a provider call, such as a payout, are parked with the code "restored" until you retry or cancel them.'
   if (takenOver === null)
     yield "  Events that your program emitted after the backup are gone, unless they are in an event store of its own."
+  // The steps of a hold say this too. Without one, the program may still pay in a way that the backup does not show.
+  if (takenOver === null && hold === null)
+    yield "  If it pays out, pause new withdrawals before you start it, until its tables agree with your provider's payouts."
   if (losesRecords)
     yield '  Your tables may have later credits. So without an event store of your own, all earlier deliveries to actions are parked with the code "records_lost".'
 }
