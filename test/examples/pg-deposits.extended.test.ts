@@ -27,12 +27,13 @@ const query = async (...statement) => {
 }
 const deposits = evmDeposits({ network: "net", list: "customers", tokens: ["${addressOf(1)}"], coin: false })
 const config = { chain_id: 1, url: process.env.RPC_URL, confirmations: 0, start: 1, poll_interval_ms: 50 }
-await Blockwatcher.start({
+const runtime = await Blockwatcher.start({
   storage: layerSqlite({ path: "runtime.db" }),
   plugins: [evmRpc],
   actions: [credit({ query }, deposits)],
   resources: { networks: [{ id: "net", module: "evm-rpc", config }], lists: [{ id: "customers", values: ["${addressOf(3)}"] }] },
-})`
+})
+if (process.env.IS_FIRST_START) await runtime.resources.releaseHold()`
 
 const paying = (amount: number) => (block: number) => [transfer(1, 2, 3, amount + block)]
 
@@ -53,7 +54,7 @@ it.live("the example's action for pg holds each payment once through a kill, a f
       return waitFor(`the deposits are ${paid.join()}`, amounts, (held) => held === paid.join())
     })
 
-    const killed = yield* launchNode(["main.mjs"], { cwd, env: { ...env, DIES: "yes" } })
+    const killed = yield* launchNode(["main.mjs"], { cwd, env: { ...env, DIES: "yes", IS_FIRST_START: "yes" } })
     assert.strictEqual(yield* killed.ended, "SIGKILL", killed.output.stderr)
     const first = chain.reorg(6, { length: 7, logs: paying(200) })
     yield* launchNode(["main.mjs"], { cwd, env })

@@ -14,6 +14,7 @@ import {
   startGuideReceiver,
   startReleasedReceiver,
 } from "../support/guide-receiver.ts"
+import { releaseNewDatabase } from "../support/hold.ts"
 import { listen } from "../support/listen.ts"
 import { temporaryFolder, writeFiles } from "../support/process.ts"
 import { waitFor, waitUntil } from "../support/wait.ts"
@@ -64,7 +65,7 @@ describe("the receiver of the webhook ledger example", () => {
       const selector = { kind: "event", address: addressOf(1), event: TRANSFER, include: ["payment"] }
       const folder = yield* temporaryFolder
       yield* writeFiles(folder, { secret: LEDGER_SECRET })
-      yield* Layer.build(
+      const runtime = yield* Layer.build(
         Blockwatcher.layer({
           storage: layerSqlite({ path: `${folder}/watcher.db` }),
           plugins: [evmRpc, webhook],
@@ -83,6 +84,7 @@ describe("the receiver of the webhook ledger example", () => {
           },
         }),
       )
+      yield* releaseNewDatabase(runtime)
       const amounts = Effect.map(receiver.deposits, (rows) => rows.map(({ amount }) => amount).toSorted())
       const untilCredited = (amount: string) => waitFor(`${amount} is credited`, amounts, (all) => all.includes(amount))
 

@@ -53,7 +53,13 @@ for (const { name, engine, isRestored, open } of ORIGINS)
     const run = Effect.gen(function* () {
       const replays = isRestored ? { withRound: SINKS_WITH_DEAD_LETTERS } : { replaysOld: true }
       const origin = yield* open(release)
-      const { exchange, after } = yield* continueExchange({ ...origin, ...replays, release, program: PROGRAM })
+      const { exchange, after } = yield* continueExchange({
+        ...origin,
+        ...replays,
+        isRestored,
+        release,
+        program: PROGRAM,
+      })
       return { ...after, resumed: yield* resumeStreams(exchange, saved), replayed: yield* replayByHand(exchange) }
     })
     let today: Effect.Success<typeof run>
@@ -96,7 +102,7 @@ for (const { name, engine, isRestored, open } of ORIGINS)
       assert.sameMembers(parked, ["parked-paid", "parked-unpaid", "reward-6"])
       // The network reads on meanwhile, so the rewards of some new deposits may have been paid.
       const older = called.filter((id) => !DUE.some((amount) => id === `reward-${amount}`))
-      assert.sameMembers(older, ["in-flight", "failed-once", "unsent"])
+      assert.sameMembers(older, isRestored ? [] : ["in-flight", "failed-once", "unsent"])
     })
 
     it.each(STREAMS)("continues the Stream of %s from each saved position, without a hole or a double", (stream) => {

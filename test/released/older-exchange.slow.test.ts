@@ -14,7 +14,7 @@ const DUE = ["110", "111", "112", "114", "115", "117", "121", "122"]
 /** Those that 0.12.0 had not read yet. */
 const UNREAD = DUE.slice(2)
 
-for (const { name, engine, open } of ORIGINS)
+for (const { name, engine, isRestored, open } of ORIGINS)
   describe(`the exchange of ${release}, from its ${name}`, { tags: [engine] }, () => {
     const recording = recordingOf(release, engine)
     const { before, after: released } = recording
@@ -22,7 +22,7 @@ for (const { name, engine, open } of ORIGINS)
 
     beforeAll(async () => {
       const continued = Effect.flatMap(open(release), (origin) =>
-        continueExchange({ ...origin, release, program: PROGRAM, withRound: SINKS_WITH_DEAD_LETTERS }),
+        continueExchange({ ...origin, isRestored, release, program: PROGRAM, withRound: SINKS_WITH_DEAD_LETTERS }),
       )
       today = (await continued.pipe(Effect.scoped, Effect.runPromise)).after
     })
@@ -50,6 +50,6 @@ for (const { name, engine, open } of ORIGINS)
 
     it("leaves the parked payouts to the operator", () => {
       assert.sameMembers(today.beforeResolving.parked, ["parked-paid", "parked-unpaid"])
-      assert.sameMembers(today.beforeResolving.called, ["in-flight", "failed-once", "unsent"])
+      assert.sameMembers(today.beforeResolving.called, isRestored ? [] : ["in-flight", "failed-once", "unsent"])
     })
   })

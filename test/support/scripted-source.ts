@@ -175,6 +175,7 @@ export const scriptedSource = (feed: ScriptedFeed, name = "scripted") =>
             : Effect.fail(new SourceRefused({ reason: feed.refusal })),
         ),
         run: feed.run(config.range ?? 10),
+        isLocal: Effect.succeed(true),
         scan: ({ from, to, interests }) => Stream.succeed(feed.batch(from, to, interests, null)),
       }),
   })

@@ -8,6 +8,7 @@ import { countsSystemLogs } from "../../../server/devnet/simulated/faults/number
 import { simulatedNode } from "../../../server/devnet/simulated/node.ts"
 import { addressOf, TRANSFER, transfer } from "../../../server/devnet/simulated/transfer.ts"
 import { LEDGER_SECRET, startReleasedReceiver } from "../../support/guide-receiver.ts"
+import { releaseNewDatabase } from "../../support/hold.ts"
 import { waitForCheckpoint } from "../../support/network.ts"
 import { temporaryFolder, writeFiles } from "../../support/process.ts"
 import { startProcess } from "../../support/runtime.ts"
@@ -39,6 +40,7 @@ it.live(
           monitors: [monitor],
         },
       })
+      yield* releaseNewDatabase(runtime)
       const amounts = Effect.map(receiver.deposits, (rows) => rows.map(({ amount }) => Number(amount)))
       /** Mines a block for each amount, and compares the ledger once the last expected amount has arrived. */
       const pay = Effect.fnUntraced(function* (values: ReadonlyArray<number>, expected: Array<number>) {

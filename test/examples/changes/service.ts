@@ -11,6 +11,7 @@ import bitcoinRpc from "../../../plugins/sources/bitcoin-rpc/index.ts"
 import evmRpc from "../../../plugins/sources/evm-rpc/index.ts"
 import solanaRpc from "../../../plugins/sources/solana-rpc/index.ts"
 import { LEDGER_SECRET, startGuideReceiver } from "../../support/guide-receiver.ts"
+import { releaseNewDatabase } from "../../support/hold.ts"
 import { waitForCheckpoint } from "../../support/network.ts"
 import { temporaryFolder, writeFiles } from "../../support/process.ts"
 import { startProcess } from "../../support/runtime.ts"
@@ -70,6 +71,7 @@ export const startLedgers = Effect.fnUntraced(function* (
         routes: [{ id: "all", match: {}, sinks: ["ledger"] }],
       },
     })
+    yield* releaseNewDatabase(runtime)
 
     /** Compares both ledgers with the chain's payments, once everything up to its head is delivered. */
     const assertCredited = Effect.fnUntraced(function* (head: number, payments: ReadonlyArray<Paid>) {

@@ -147,19 +147,41 @@ const retryUntil = ({ ask, look }: Exchange, what: string, holds: (state: State)
   return waitFor(what, Effect.andThen(retry, look), holds, PATIENCE_MS)
 }
 
-/** Lets the payouts run, and then tells the exchange which of the parked ones the bank has paid. */
-const finishPayouts = Effect.fnUntraced(function* (exchange: Exchange) {
+const needsDecision = ({ code }: State["unfinished"][number]) => code === "outcome_unknown" || code === "returned"
+
+/** Lets the network read after a restore, and confirms the head that it has seen, up to which it must rescan. */
+const rescan = Effect.fnUntraced(function* ({ node, ask, until }: Exchange, head: number) {
+  const { hold } = yield* ask(`{ hold { cause payouts networks } }`)
+  assert.deepEqual(hold, { cause: "RESTORED", payouts: true, networks: ["eth"] })
+  yield* ask(`mutation { releaseHold(reading: true) { released } }`)
+  yield* until("the confirmed blocks are read", ({ block }) => block === head - 6)
+  node.setChain(finalChain(head + 6))
+  yield* until("the head is read", ({ block }) => block === head)
+})
+
+/**
+ * Lets the payouts run, and then tells the exchange which of the parked ones the bank has paid. After a restore they all
+ * wait for the release, which comes last.
+ */
+const finishPayouts = Effect.fnUntraced(function* (exchange: Exchange, isRestored: boolean) {
+  const isHeld = ({ code }: State["unfinished"][number]) => isRestored && code === "held"
   yield* exchange.withdraw("bank", "finished", "finished")
-  const { unfinished: parked, keys } = yield* retryUntil(exchange, "only parked payouts are left", ({ unfinished }) =>
-    unfinished.every(({ code }) => code === "outcome_unknown" || code === "returned"),
+  const { unfinished, keys } = yield* retryUntil(exchange, "only parked payouts are left", (state) =>
+    state.unfinished.every((one) => needsDecision(one) || isHeld(one)),
   )
+  const parked = unfinished.filter(needsDecision)
   for (const { id, code, event } of parked) {
     const outcome = event.payload.id === "parked-paid" ? "done: true, result: {}" : "done: false"
     const decision =
       code === "returned" ? `cancelActionDelivery(id: "${id}")` : `resolveActionDelivery(id: "${id}", ${outcome})`
     yield* exchange.ask(`mutation { ${decision} { id } }`)
   }
-  yield* retryUntil(exchange, "the wires are settled", ({ unfinished }) => unfinished.length === 0)
+  if (isRestored) {
+    const waiting = yield* retryUntil(exchange, "only held payouts are left", (state) => state.unfinished.every(isHeld))
+    assert.deepEqual(waiting.keys, {})
+    yield* exchange.ask(`mutation { releaseHold { released } }`)
+  }
+  yield* retryUntil(exchange, "the wires are settled", (state) => state.unfinished.length === 0)
   const names = parked.map(({ event: { payload } }) => payload.id ?? `reward-${payload.amount}`)
   return { parked: names, called: Object.keys(keys) }
 })
@@ -190,17 +212,25 @@ interface Continuation {
   readonly withRound?: ReadonlyArray<string>
   /** Set if the release's dead letters are replayed automatically. */
   readonly replaysOld?: boolean
+  /** Set if a restore has put the database on hold. An upgrade must not. */
+  readonly isRestored?: boolean
 }
 
 /** Continues from a recorded database, with a bank and receivers that accept everything. The release runs this too. */
 export const continueExchange = Effect.fnUntraced(function* (options: Continuation) {
-  const { withRound = [], replaysOld = false } = options
+  const { withRound = [], replaysOld = false, isRestored = false } = options
   const { last: lists, headAtUpgrade, lastDeposit } = planOf(options.release)
   const lastAmount = String(100 + lastDeposit)
   // The program now declares the addresses as `changeList` has left them.
   const exchange = yield* startExchange({ ...options, chain: finalChain(headAtUpgrade), lists, throttle: 100 })
   const { node, ask, until } = exchange
-  const beforeResolving = yield* finishPayouts(exchange)
+  if (isRestored) yield* rescan(exchange, headAtUpgrade)
+  const beforeResolving = yield* finishPayouts(exchange, isRestored)
+  const { faults } = yield* ask(`{ faults { code } }`)
+  assert.ok(
+    faults.every(({ code }: { code: string }) => code !== "on_hold"),
+    "nothing is on hold",
+  )
 
   yield* ask(`mutation { resumeSink(id: "paused") { id } }`)
   const resent = yield* until("the retraction is resent", ({ sent }) => sent["flaky"]!.includes("retracted"))

@@ -1,6 +1,7 @@
 import { assert, it } from "@effect/vitest"
 import { Context, Effect, Layer } from "effect"
 import { Actions, EventStore } from "../../../../core/index.ts"
+import { releaseNewDatabase } from "../../../support/hold.ts"
 import { postgresServer } from "../../../support/postgres-server.ts"
 import { startRuntime } from "../../../support/runtime.ts"
 import { waitFor } from "../../../support/wait.ts"
@@ -22,7 +23,7 @@ it.live("a container without a volume, beside the program's PostgreSQL, reports 
             { id: "deposits", network: "eth", selector: { ...selector, include: ["payment"] }, sinks: ["actions"] },
           ],
         },
-      }).pipe(Effect.map(Context.get(Actions)))
+      }).pipe(Effect.tap(releaseNewDatabase), Effect.map(Context.get(Actions)))
     const oldest = pay(1)
     chain.mine(200)
     const newest = pay(2)

@@ -16,6 +16,7 @@ import {
 } from "../../../../core/index.ts"
 import { endOf } from "../../../../core/model/cursor.ts"
 import { restore } from "../../../../core/storage/backup/restore.ts"
+import { releaseNetworks, releasePayouts } from "../../../support/hold.ts"
 import { newPool } from "../../../support/pool.ts"
 import { nameIn } from "../../../support/postgres.ts"
 import { allTransfers } from "../../../support/scripted-network.ts"
@@ -189,12 +190,15 @@ export const makeExchange = Effect.fnUntraced(function* (
         parked: (yield* parked).map(({ action, code }) => `${action} ${code}`),
       }
     })
+    const isRequeued = waitFor("nothing is held", parked, (all) => all.every(({ code }) => code !== "held"))
     return {
+      runtime,
       actions,
       parked,
       settled,
       retry: Effect.andThen(actions.retryAll({ states: ["parked"] }), settled()),
       cancel: Effect.andThen(actions.cancelAll({ states: ["parked"] }), settled()),
+      release: releasePayouts(runtime).pipe(Effect.andThen(isRequeued), Effect.andThen(settled())),
       /** Rewinds to block 1, and reads on once `count` deliveries rest, so that `revert` runs before a match returns. */
       rewind: Effect.fnUntraced(function* (count: number) {
         yield* resources.pauseNetwork("test")
@@ -211,6 +215,8 @@ export const makeExchange = Effect.fnUntraced(function* (
     payments,
     refunds,
     start,
+    /** Starts after a restore that has begun a generation, and lets the network read. */
+    startRestored: (lineup: Lineup) => Effect.tap(start(lineup), ({ runtime }) => releaseNetworks(runtime)),
     /** Runs the exchange until `count` deliveries rest. */
     runUntil: (count: number, lineup: Lineup) =>
       Effect.scoped(Effect.flatMap(start(lineup), ({ settled }) => settled(count))),

@@ -11,6 +11,7 @@ import { SimulatedChain } from "../../../../server/devnet/simulated/chain.ts"
 import { simulatedNode } from "../../../../server/devnet/simulated/node.ts"
 import { GraphqlServer } from "../../../../server/http.ts"
 import { graphqlData } from "../../../support/graphql.ts"
+import { releaseNewDatabase } from "../../../support/hold.ts"
 import { temporaryFolder, writeFiles } from "../../../support/process.ts"
 import { startReceiver } from "../../../support/receiver.ts"
 import { resourcesOf, startRuntime } from "../../../support/runtime.ts"
@@ -89,6 +90,7 @@ export const setUp = Effect.gen(function* () {
         ...(!reads && { startAfter: Effect.never }),
         ...options,
       })
+      yield* releaseNewDatabase(runtime)
       const serve = Effect.gen(function* () {
         const layer = GraphqlServer.layer({ host: "127.0.0.1", port: 0, open: true, closeTimeoutMs: 100 })
         const { url } = Context.get(yield* Effect.provideContext(Layer.build(layer), runtime), GraphqlServer)

@@ -11,6 +11,7 @@ import { simulatedNode } from "../../../../server/devnet/simulated/node.ts"
 import { addressOf, TRANSFER, transfer as tokenTransfer } from "../../../../server/devnet/simulated/transfer.ts"
 import { lettersIn, lettersOf, waitForLetters } from "../../../support/dead-letters.ts"
 import { freePort } from "../../../support/free-port.ts"
+import { releaseNetworks } from "../../../support/hold.ts"
 import { fast } from "../../../support/host-sinks.ts"
 import { waitForEnd, waitForNetwork } from "../../../support/network.ts"
 import { type Answer, respond, startReceiver } from "../../../support/receiver.ts"
@@ -151,6 +152,7 @@ describeEachDatabase("a payment's dead letter on %s", (on) => {
       if (event === "an upgrade") yield* database.makeOld("0028-unconfirmed")
       else yield* restore(database, yield* backUp(database), "new-generation")
       const next = yield* start
+      if (event === "a restore") yield* releaseNetworks(next.runtime)
       const [letter] = yield* lettersOf(next.runtime)
       assert.isFalse((yield* next.letters.replay(letter!.id)).delivered)
       yield* next.afterRound(1)

@@ -1,6 +1,7 @@
 import { assert, it } from "@effect/vitest"
 import { Context, Effect, Layer } from "effect"
 import { layerPostgres, Storage } from "../../../../core/index.ts"
+import { releaseNewDatabase } from "../../../support/hold.ts"
 import { waitForCheckpoint } from "../../../support/network.ts"
 import { networkNow, resourcesOf, runOver } from "../../../support/runtime.ts"
 import { newDatabase } from "../../../support/shared-postgres.ts"
@@ -21,6 +22,7 @@ it.live("a move pauses a network in another process, also if the monitor's match
       monitors: [monitor("old", onlyFirst), monitor("old", { id: "all", sinks: [] })],
     })
     const owner = yield* runOver(storage, { ...options, seeds })
+    yield* releaseNewDatabase(owner)
     yield* waitForCheckpoint(owner, "old", head)
     assert.deepStrictEqual(yield* storage.lastMatches("old", "all", ""), { any: head, withoutPayment: head })
     yield* waitFor("the match is pruned", storage.lastMatches("old", "deposits", ""), ({ any }) => any === -1)

@@ -95,7 +95,12 @@ it.live("a new generation gives the time of the backup's rows, not of its file, 
   Effect.gen(function* () {
     const path = yield* newPath
     yield* using(onSqlite(path), () => Effect.void, inBackup)
-    sql(path, `UPDATE blockwatcher_audit SET created_at = ${Date.parse("2025-03-01T12:00:00Z")}`)
+    const time = Date.parse("2025-03-01T12:00:00Z")
+    sql(
+      path,
+      `UPDATE blockwatcher_audit SET created_at = ${time}`,
+      `UPDATE blockwatcher_signs_of_life SET seen_at = ${time}`,
+    )
     const restored = yield* restore(onSqlite(yield* newPath), yield* backUp(onSqlite(path)), "auto")
     const report = [...describeRestore(restored)].join("\n")
     assert.include(report, "The backup's time is 2025-03-01T12:00:00.000Z")

@@ -6,6 +6,7 @@ import { CHAINS } from "../../../../plugins/sources/bitcoin-rpc/chains.ts"
 import bitcoinRpc from "../../../../plugins/sources/bitcoin-rpc/index.ts"
 import { faultsIn } from "../../../support/advice.ts"
 import { makeTransaction, SCRIPTS } from "../../../support/bitcoin-blocks.ts"
+import { releaseNewDatabase } from "../../../support/hold.ts"
 import { type Receiver, startReceiver } from "../../../support/receiver.ts"
 import { networkNow, resourcesOf, startOver } from "../../../support/runtime.ts"
 import { waitFor } from "../../../support/wait.ts"
@@ -53,6 +54,7 @@ export const watch = Effect.fnUntraced(function* (
     monitors: [{ id: "deposits", network: "btc", selector, sinks: ["hook"], ...options.monitor }],
   }
   const { runtime, storage } = yield* startOver(() => ({}), { plugins: [bitcoinRpc, webhook], resources })
+  yield* releaseNewDatabase(runtime)
   const network = networkNow(runtime, "btc")
   const values = Effect.sync(() => heldAt(hook).map(({ event }) => event.value))
   return {

@@ -6,6 +6,7 @@ import { SimulatedChain } from "../../../../server/devnet/simulated/chain.ts"
 import { simulatedNode } from "../../../../server/devnet/simulated/node.ts"
 import { addressOf, TRANSFER } from "../../../../server/devnet/simulated/transfer.ts"
 import { created } from "../../../support/factory.ts"
+import { releaseNewDatabase } from "../../../support/hold.ts"
 import { databaseFile, resourcesOf, startRuntime } from "../../../support/runtime.ts"
 import { waitUntil } from "../../../support/wait.ts"
 import { quick } from "./driver.ts"
@@ -52,7 +53,7 @@ describe.each([
       "the network alone": { resources: { networks: [network], sinks } },
     }
     const start = (from: keyof typeof options, plugin = evmRpc) =>
-      startRuntime({ path, plugins: [plugin], ...options[from] })
+      Effect.tap(startRuntime({ path, plugins: [plugin], ...options[from] }), releaseNewDatabase)
     return { chain, monitor, seeds, delivered, start }
   })
 

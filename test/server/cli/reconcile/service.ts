@@ -28,6 +28,7 @@ import { SimulatedChain } from "../../../../server/devnet/simulated/chain.ts"
 import { simulatedNode } from "../../../../server/devnet/simulated/node.ts"
 import { addressOf, TRANSFER, transfer } from "../../../../server/devnet/simulated/transfer.ts"
 import { serveRuntime } from "../../../support/advice.ts"
+import { releaseNewDatabase } from "../../../support/hold.ts"
 import { waitForCheckpoint } from "../../../support/network.ts"
 import { temporaryFolder } from "../../../support/process.ts"
 import { resourcesOf, runOver } from "../../../support/runtime.ts"
@@ -185,6 +186,7 @@ export const makeService = Effect.fnUntraced(function* (
         sinks: [sink],
       },
     })
+    yield* releaseNewDatabase(runtime)
     const url = yield* serveRuntime(runtime)
     const [actions, resources] = [Context.get(runtime, Actions), resourcesOf(runtime)]
     const settle = Effect.gen(function* () {

@@ -5,6 +5,7 @@ import solanaRpc, { solanaDeposits } from "../../../../../plugins/sources/solana
 import { paying, WATCHED } from "../../../../plugins/sources/bitcoin-rpc/support.ts"
 import { alice, bob, payAlice } from "../../../../plugins/sources/solana-rpc/watch.ts"
 import { extended, startBitcoinNode } from "../../../../support/bitcoin-node.ts"
+import { releaseNewDatabase } from "../../../../support/hold.ts"
 import { waitForCheckpoint } from "../../../../support/network.ts"
 import { resourcesOf, startRuntime } from "../../../../support/runtime.ts"
 import { SOL, SolanaLedger, transferSol } from "../../../../support/solana-ledger.ts"
@@ -24,6 +25,7 @@ it.live("a removed Bitcoin address keeps its waiting deposit, and gets no later 
       monitors: bitcoinDeposits({ network: "btc", list: "customers" }).map((one) => ({ ...one, sinks: [sink.id] })),
     }
     const runtime = yield* startRuntime({ plugins: [bitcoinRpc], resources })
+    yield* releaseNewDatabase(runtime)
     yield* waitForCheckpoint(runtime, "btc", 1)
     yield* resourcesOf(runtime).changeList("customers", { remove: [WATCHED] })
     node.state.chain = extended(node.state.chain, paying(7), [], [])

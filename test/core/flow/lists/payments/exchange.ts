@@ -6,6 +6,7 @@ import evmRpc, { evmDeposits } from "../../../../../plugins/sources/evm-rpc/inde
 import { SimulatedChain } from "../../../../../server/devnet/simulated/chain.ts"
 import { simulatedNode } from "../../../../../server/devnet/simulated/node.ts"
 import { addressOf, transfer } from "../../../../../server/devnet/simulated/transfer.ts"
+import { releaseNewDatabase } from "../../../../support/hold.ts"
 import { waitForCheckpoint } from "../../../../support/network.ts"
 import { databaseFile, resourcesOf } from "../../../../support/runtime.ts"
 import { waitFor } from "../../../../support/wait.ts"
@@ -91,6 +92,7 @@ export const makeExchange = Effect.fnUntraced(function* (options: Options = {}) 
       cluster: program.cluster,
     })
     const runtime = yield* Effect.provideService(Layer.buildWithScope(layer, scope), Metric.MetricRegistry, new Map())
+    yield* releaseNewDatabase(runtime)
     const resources = resourcesOf(runtime)
     const caughtUp = Effect.forEach(networks, (one) =>
       waitForCheckpoint(runtime, one.id, one.chain.head.number - one.config.confirmations),

@@ -79,6 +79,7 @@ for (const [when, selector] of Object.entries({ before: PAYMENTS, while: TRANSFE
       ])
       yield* watching.reach(chain.mine(1, paying(7, 7)).head.number)
       assert.isEmpty(watching.matches("slow"))
+      yield* watching.resources.releaseHold()
       yield* watching.resources.putMonitor(monitor("slow", { ...PAYMENTS, reads }))
       node.fault = () => undefined
       yield* expectPayments(watching, "slow", 2)
@@ -91,6 +92,7 @@ live(
     const chain = new SimulatedChain()
     const watching = yield* watch({ url: (yield* simulatedNode(chain)).url }, [])
     const factory = { address: { list: "factories" }, event: CREATED, param: "pool", start: 1 }
+    yield* watching.resources.releaseHold()
     yield* watching.resources.putList({ id: "factories", values: [FACTORY] })
     yield* watching.resources.putMonitor(monitor("children", { ...PAYMENTS, address: { factory } }))
     chain.mine(1, [created(1), ...paying(7, 7)])

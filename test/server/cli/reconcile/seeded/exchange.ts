@@ -10,6 +10,7 @@ import { SimulatedChain } from "../../../../../server/devnet/simulated/chain.ts"
 import { simulatedNode } from "../../../../../server/devnet/simulated/node.ts"
 import { addressOf, transfer } from "../../../../../server/devnet/simulated/transfer.ts"
 import { serveRuntime } from "../../../../support/advice.ts"
+import { releaseNewDatabase } from "../../../../support/hold.ts"
 import { waitForCheckpoint } from "../../../../support/network.ts"
 import { databaseFile, resourcesOf, startRuntime } from "../../../../support/runtime.ts"
 import type { Choices } from "../../../../support/seed.ts"
@@ -99,6 +100,7 @@ export const makeExchange = Effect.fnUntraced(function* (random: Choices, nodeCo
         lists: [{ id: "customers", values: [...listed].map(addressOf) }],
       },
     })
+    yield* releaseNewDatabase(runtime)
     return {
       orm,
       runtime,
