@@ -82,6 +82,8 @@ export interface Failover {
   readonly generations: Generations
   /** Waits until this process learns that the generation is over. Its leases and all that it has cached are then void. */
   readonly ended: Effect.Effect<void>
+  /** Whether commits are missing, and no new generation has started yet. */
+  readonly isSuspected: () => boolean
   /** Makes sure that the loss of a commit which was just made through `orm` would be noticed. */
   readonly stamp: Effect.Effect<void, StorageError>
 }

@@ -7,7 +7,6 @@
  */
 import { Clock, Effect, Option } from "effect"
 import { Signal } from "../../base/signal.ts"
-import { firstFew } from "../../base/text.ts"
 import { Holds } from "../../flow/hold/holds.ts"
 import { isNewDatabase, mayBeCopy } from "../../model/hold/record.ts"
 import { backgroundJob } from "../../plugin/background-job.ts"
@@ -76,8 +75,7 @@ const findObstacles = Effect.fnUntraced(function* (
   )
   const deliveries = found.flat()
   if (deliveries.length === 0) return []
-  const named =
-    deliveries.length > NAMED ? `${deliveries.slice(0, NAMED).join(", ")} and more` : firstFew(deliveries, NAMED)
+  const named = deliveries.slice(0, NAMED).join(", ") + (deliveries.length > NAMED ? " and more" : "")
   return [
     `these deliveries are from before the loss, so wait for those that run, and decide on the others in \`blockwatcher actions list\`: ${named}`,
   ]
@@ -91,15 +89,17 @@ export const makeActionHold = Effect.fnUntraced(function* (parts: ProcessParts) 
   const holds = Option.isSome(given) ? given.value : yield* Holds.make({ isTest: written.testId !== undefined })
   const parked = new Signal()
 
+  const hasOwnStore = !holds.isTest && written.name !== RUNTIME && registry.declared.length > 0
+  let comparedId: string | null | undefined
+  /** Stores a hold if the event store's tables were replaced, which can also happen under a running process. */
   const compareEventStore = Effect.gen(function* () {
     const tableId = yield* Effect.mapError(written.read("identify its tables", readTableId), asStorageError)
+    if (tableId === comparedId) return
     const tables = { store: written.name, actions: [...registry.actions.keys()], tableId }
     yield* storage.compareEventStore(tables, yield* Clock.currentTimeMillis)
+    yield* holds.refresh
+    comparedId = tableId
   })
-  if (!holds.isTest && written.name !== RUNTIME && registry.declared.length > 0) {
-    yield* whenConnectionIsFree(written, compareEventStore)
-    yield* Effect.forkScoped(backgroundJob("compare the event store", compareEventStore, { before: SIGN_EVERY_MS }))
-  }
 
   const hasKeys = Effect.forEach(stores, (store) => store.read("look for keyed events", hasKeyedEvent)).pipe(
     Effect.mapBoth({ onSuccess: (found) => found.includes(true), onFailure: asStorageError }),
@@ -108,11 +108,12 @@ export const makeActionHold = Effect.fnUntraced(function* (parts: ProcessParts) 
   yield* holds.usePayouts({
     makesCalls: makesCalls ? Effect.succeed(true) : Effect.suspend(storage.hasChangingCalls),
     hasKeys,
-    obstacles: Effect.suspend(() =>
-      findObstacles(parts, generationsOf(storage).generation, holds.current()?.missingSince ?? 0),
-    ).pipe(Effect.mapError(asStorageError)),
+    obstacles: (since) =>
+      Effect.mapError(findObstacles(parts, generationsOf(storage).generation, since), asStorageError),
   })
-  yield* whenConnectionIsFree(written, holds.refresh)
+  yield* whenConnectionIsFree(written, hasOwnStore ? compareEventStore : holds.refresh)
+  if (hasOwnStore)
+    yield* Effect.forkScoped(backgroundJob("compare the event store", compareEventStore, { before: SIGN_EVERY_MS }))
 
   const heldNow = (): HeldPayouts => {
     const hold = holds.current()
@@ -123,28 +124,30 @@ export const makeActionHold = Effect.fnUntraced(function* (parts: ProcessParts) 
 
   const waitsForKeys = () => holds.stored().records.some((record) => !record.holdsPayouts && !isNewDatabase(record))
 
-  let requeuedUnder: HeldPayouts | null = null
+  const situation = () => `${heldNow()} in generation ${generationsOf(storage).generation}`
+  let requeuedIn: string | null = null
   /** Lets the held deliveries wait again if some of them may run now. The others are then parked again. */
   const requeue = Effect.gen(function* () {
-    const held = heldNow()
-    const isDue = held === "none" || (held === "new" && requeuedUnder !== "new")
+    const [held, current] = [heldNow(), situation()]
+    const isDue = held === "none" || (held === "new" && requeuedIn !== current)
     let count = 0
     for (const store of isDue ? stores : []) {
       if (yield* store.read("look for held deliveries", hasHeld))
         count += yield* store.write("release deliveries", requeueHeld)
     }
-    requeuedUnder = held
+    requeuedIn = current
     return count > 0
   })
 
   const untilChanged: Effect.Effect<void> = Effect.suspend(() =>
-    heldNow() === requeuedUnder ? Effect.andThen(holds.changed.next, untilChanged) : Effect.void,
+    situation() === requeuedIn ? Effect.andThen(holds.changed.next, untilChanged) : Effect.void,
   )
 
   return {
     /** Tells which payouts wait, for a batch that was just claimed. */
     heldFor: Effect.fnUntraced(function* (batch: Batch, action: Action): Effect.fn.Return<HeldPayouts> {
       if (holds.isTest || !batch.some((job) => mayPay(job, action))) return "none"
+      if (hasOwnStore && makesChangingCalls(action) && !(yield* Effect.isSuccess(compareEventStore))) return "all"
       // This batch may have the first keyed event, so the answer from a moment ago is not enough.
       if (waitsForKeys()) {
         const check = Effect.flatMap(hasKeys, (found) => (found ? holds.refresh : Effect.void))

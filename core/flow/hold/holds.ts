@@ -2,15 +2,16 @@
  * One process's knowledge of the hold, which model/hold/hold.ts explains.
  *
  * 1. Before anything runs, the process looks for the causes of a hold, and signs in (see storage/operations/copies.ts).
- * 2. Once its definitions and actions are known, it stores what waits for each record, and deletes those that hold nothing.
- * 3. While there is a record, it reads them every second, because any process or the command can release them.
+ * 2. Once its actions are known, it stores what waits for each record. Once its networks have started, and so all its
+ *    definitions are applied, it deletes the records that hold nothing.
+ * 3. During a hold, it reads the records every second, because any process or the command can release them.
  * 4. After everything else has stopped, it marks its sign of life as a clean stop.
  */
 import { Clock, Context, Effect, Layer, Semaphore } from "effect"
 import { Signal } from "../../base/signal.ts"
 import { type AtStake, type Hold, holdOf } from "../../model/hold/hold.ts"
 import { type HoldRecord, isNewDatabase, type StoredHolds } from "../../model/hold/record.ts"
-import { numbered } from "../../model/hold/steps.ts"
+import { asNumberedText } from "../../model/hold/steps.ts"
 import { backgroundJob } from "../../plugin/background-job.ts"
 import type { StorageError } from "../../storage/error.ts"
 import { generationsOf } from "../../storage/generation.ts"
@@ -36,8 +37,8 @@ export interface Payouts {
   readonly makesCalls: Effect.Effect<boolean, StorageError>
   /** Whether an event with a key was ever stored. */
   readonly hasKeys: Effect.Effect<boolean, StorageError>
-  /** Why the deliveries from before a restore keep payouts from being released, if they do. */
-  readonly obstacles: Effect.Effect<ReadonlyArray<string>, StorageError>
+  /** Why the deliveries from before a hold that began at `since` keep payouts from being released, if they do. */
+  readonly obstacles: (since: number) => Effect.Effect<ReadonlyArray<string>, StorageError>
 }
 
 const NO_HOLDS: StoredHolds = { records: [], heldNetworks: [], resumedHeads: new Map() }
@@ -53,6 +54,7 @@ const makeHolds = Effect.fnUntraced(function* ({ isTest }: { readonly isTest: bo
   let read = { at: -Infinity, generation: generationsOf(storage).generation }
   let ledgerNetworks: Effect.Effect<ReadonlyArray<string>, StorageError> = Effect.suspend(storage.paymentNetworks)
   let payouts: Payouts | null = null
+  let hasAllDefinitions = false
   let isStopping = false
 
   const renewSign = Effect.flatMap(now, (time) => storage.renewSign(holder, time))
@@ -65,9 +67,10 @@ const makeHolds = Effect.fnUntraced(function* ({ isTest }: { readonly isTest: bo
     makesCalls: boolean,
   ) {
     const holdsPayouts = record.holdsPayouts || atStake.paysOut
-    const holdsNetworks = record.holdsNetworks && found.heldNetworks.length + atStake.ledgerNetworks.length > 0
-    const waitsForKeys = makesCalls && (yield* now) - record.beganAt < WAIT_FOR_KEYS_MS
-    if (!holdsPayouts && !holdsNetworks && !waitsForKeys) return yield* Effect.as(storage.forgetHold(record), true)
+    const mayHaveLedger = !hasAllDefinitions || found.heldNetworks.length + atStake.ledgerNetworks.length > 0
+    const holdsNetworks = record.holdsNetworks && mayHaveLedger
+    const mayStillHold = !hasAllDefinitions || (makesCalls && (yield* now) - record.beganAt < WAIT_FOR_KEYS_MS)
+    if (!holdsPayouts && !holdsNetworks && !mayStillHold) return yield* Effect.as(storage.forgetHold(record), true)
     const unmarked = holdsNetworks ? atStake.ledgerNetworks.filter((id) => !found.heldNetworks.includes(id)) : []
     if (unmarked.length > 0) yield* storage.holdNetworks(unmarked)
     if (holdsPayouts === record.holdsPayouts && holdsNetworks === record.holdsNetworks) return unmarked.length > 0
@@ -91,7 +94,7 @@ const makeHolds = Effect.fnUntraced(function* ({ isTest }: { readonly isTest: bo
     if (before?.text === hold?.text) return Effect.void
     return hold === null
       ? Effect.logInfo("the hold has ended")
-      : Effect.logError(`${hold.text}. ${numbered(hold.steps)}`)
+      : Effect.logError(`${hold.text}. ${asNumberedText(hold.steps)}`)
   }
 
   const reload = Effect.gen(function* () {
@@ -114,8 +117,12 @@ const makeHolds = Effect.fnUntraced(function* ({ isTest }: { readonly isTest: bo
 
   const refresh = lock.withPermit(reload)
 
-  const untilWatched: Effect.Effect<void> = Effect.suspend(() =>
-    hold !== null || !stored.records.every(isNewDatabase) ? Effect.void : Effect.andThen(changed.next, untilWatched),
+  /** A record that holds networks is polled even if none waits, because the next change of a monitor can add a ledger. */
+  const mustPoll = () =>
+    hold !== null || stored.records.some((record) => record.holdsNetworks && !isNewDatabase(record))
+
+  const untilPollIsDue: Effect.Effect<void> = Effect.suspend(() =>
+    mustPoll() ? Effect.sleep(POLL_MS) : Effect.andThen(changed.next, untilPollIsDue),
   )
 
   if (!isTest) {
@@ -133,8 +140,7 @@ const makeHolds = Effect.fnUntraced(function* ({ isTest }: { readonly isTest: bo
     if (stored.records.length > 0) yield* storage.failover?.stamp ?? Effect.void
     const renew = Effect.andThen(renewSign, refresh)
     yield* Effect.forkScoped(backgroundJob("renew the sign of life", renew, { before: SIGN_EVERY_MS }))
-    const before = () => Effect.andThen(untilWatched, Effect.sleep(POLL_MS))
-    yield* Effect.forkScoped(backgroundJob("follow the hold", refresh, { before }))
+    yield* Effect.forkScoped(backgroundJob("follow the hold", refresh, { before: () => untilPollIsDue }))
   }
 
   return {
@@ -152,11 +158,18 @@ const makeHolds = Effect.fnUntraced(function* ({ isTest }: { readonly isTest: bo
       isOutdated(time) ? lock.withPermit(Effect.suspend(() => (isOutdated(time) ? reload : Effect.void))) : Effect.void,
     ),
     /** Whether a failover has happened since the records were read, so that they may lack its hold. */
-    isBeforeFailover: () => !isTest && read.generation !== generationsOf(storage).generation,
+    isBeforeFailover: () =>
+      !isTest && (read.generation !== generationsOf(storage).generation || storage.failover?.isSuspected() === true),
     /** Tells which networks have a ledger. Without this, the stored definitions must tell. */
     useLedgers: (networks: () => ReadonlyArray<string>) => {
       ledgerNetworks = Effect.sync(networks)
     },
+    /** Tells that the program's definitions and seed files are applied. They may add the ledger that a backup lacks. */
+    noteAllDefinitions: Effect.suspend(() => {
+      hasAllDefinitions = true
+      // A later poll makes up for a failure.
+      return stored.records.every(isNewDatabase) ? Effect.void : Effect.ignore(Effect.timeout(refresh, POLL_MS))
+    }),
     /** Tells what the actions know. It takes effect at the next `refresh`. The records are not read after the scope has closed. */
     usePayouts: (known: Payouts) =>
       Effect.acquireRelease(
@@ -164,7 +177,7 @@ const makeHolds = Effect.fnUntraced(function* ({ isTest }: { readonly isTest: bo
         () => Effect.sync(() => void (isStopping = true)),
       ),
     /** Why deliveries keep payouts from being released, if they do. */
-    obstacles: Effect.suspend(() => payouts?.obstacles ?? Effect.succeed(["the actions have not started yet"])),
+    obstacles: (since: number) => payouts?.obstacles(since) ?? Effect.succeed(["the actions have not started yet"]),
   }
 })
 

@@ -10,14 +10,14 @@
  * | `left_open` | payouts | `--nothing-lost` |
  * | `new_database` | each network with a ledger on a real chain | at once |
  *
- * Each cause is a record of its own, so that the release of one never ends another. A record for which nothing waits is
- * no hold, and nobody sees it.
+ * Each cause is a record of its own, so that the release of a long crash does not also end the hold of a restore. A record
+ * for which nothing waits is no hold, and nobody sees it.
  *
  * For example, Alice has 100 in the backup, and withdraws them afterwards. After the restore she asks for 100 again. Her
  * request is parked as `held` until the operator has entered the first payout and released the hold, and is then refused.
  */
 import { hasGoneBack, type HoldCause, type HoldRecord, isNewDatabase, mayBeCopy, type StoredHolds } from "./record.ts"
-import { numbered, stepsAfterRelease, stepsOf, textOf } from "./steps.ts"
+import { asNumberedText, stepsAfterRelease, stepsOf, textOf } from "./steps.ts"
 
 /** What would wait under a hold. */
 export interface AtStake {
@@ -111,8 +111,11 @@ export const planRelease = (
   const nothing = { ends: [], letsRead: [], needsRescan: false }
   if (hold !== null && mayBeCopy(hold)) {
     // A copy has the ids and keys of its time, so it pays twice even with correct books, unless a generation starts.
-    if (!nothingLost) return { refusal: `${hold.text}. A plain release cannot end that. ${numbered(hold.steps)}` }
-    return { ...nothing, ends: records.filter(mayBeCopy) }
+    if (!nothingLost) return { refusal: `${hold.text}. A plain release cannot end that. ${asNumberedText(hold.steps)}` }
+    // A planned move explains all of these causes, but a crash explains no replaced tables.
+    const isExplained = (record: HoldRecord) =>
+      mayBeCopy(record) && (hold.cause !== "left_open" || record.cause === "left_open")
+    return { ...nothing, ends: records.filter(isExplained) }
   }
   if (reading) {
     const holdingNetworks = records.filter(({ holdsNetworks }) => holdsNetworks)
@@ -130,8 +133,10 @@ export const planRelease = (
 }
 
 /** The result of a release that has turned one hold into another, or into none. */
-export const releasedOf = (before: Hold | null, after: Hold | null): Released => ({
+export const releasedOf = ({ ends }: ReleasePlan, before: Hold | null, after: Hold | null): Released => ({
   released: before !== null && before.text !== after?.text,
   hold: after,
-  steps: after?.steps ?? (before?.cause === "restored" && !before.payouts ? stepsAfterRelease(before) : []),
+  steps:
+    after?.steps ??
+    (before?.payouts === false ? ends.filter(({ cause }) => cause === "restored").flatMap(stepsAfterRelease) : []),
 })

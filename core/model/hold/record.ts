@@ -3,8 +3,8 @@
 /** The causes, in the order in which an operator deals with them. */
 export const HOLD_CAUSES = [
   "tables_replaced",
-  "event_store_replaced",
   "left_open",
+  "event_store_replaced",
   "restored",
   "commits_lost",
   "new_database",

@@ -65,8 +65,8 @@ const decideParked = ({ payouts }: Pick<Waiting, "payouts">): string =>
     : "") +
   "Repeat this until the networks have caught up, and nothing new is parked."
 
-const checkLedgers = (record: Since & Pick<HoldRecord, "cause">): ReadonlyArray<string> => [
-  `Once the networks have caught up, check each ledger with \`blockwatcher reconcile\`, ${record.cause === "restored" ? "from the block that `restore` has printed" : `for the blocks ${since(record)}`}. Pass --rows with an export of its table, and follow the advice.`,
+const checkLedgers = (record: HoldRecord): ReadonlyArray<string> => [
+  `Once the networks have caught up, check each ledger with \`blockwatcher reconcile\`, ${record.hasReadOn ? `for the blocks ${since(record)}` : "from the block that `restore` has printed"}. Pass --rows with an export of its table, and follow the advice.`,
   `Remove the addresses that you had retired ${since(record)}. Their late payments are credited now, so debit any that you had refunded or credited by hand.`,
 ]
 
@@ -78,7 +78,7 @@ const correctBooks = (record: Since): string =>
 const STATEMENT = "With that you state that the books are right, which the runtime cannot check."
 
 /** What is left to do after a restore once the networks read, if no payouts wait. */
-export const stepsAfterRelease = (record: Since & Pick<HoldRecord, "cause">): ReadonlyArray<string> => [
+export const stepsAfterRelease = (record: HoldRecord): ReadonlyArray<string> => [
   decideParked({ payouts: false }),
   ...checkLedgers(record),
 ]
@@ -136,4 +136,5 @@ export const stepsOf = (record: HoldRecord, waiting: Waiting, hasLedger: boolean
 }
 
 /** The steps as one text, for a remedy or a log line. */
-export const numbered = (steps: ReadonlyArray<string>): string => steps.map((step, i) => `(${i + 1}) ${step}`).join(" ")
+export const asNumberedText = (steps: ReadonlyArray<string>): string =>
+  steps.map((step, i) => `(${i + 1}) ${step}`).join(" ")

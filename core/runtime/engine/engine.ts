@@ -287,6 +287,6 @@ const makeEngine = Effect.fnUntraced(function* (settings: EngineSettings, public
     claimed: supervisors.claimed,
     untilBoundariesFixed: Effect.andThen(supervisors.untilStartsFixed, untilListHeadsFound(parts)),
     endReplays: supervisors.endReplays,
-    start: Effect.andThen(riskLog.logStart(parts), supervisors.start),
+    start: holds.noteAllDefinitions.pipe(Effect.andThen(riskLog.logStart(parts)), Effect.andThen(supervisors.start)),
   })
 })

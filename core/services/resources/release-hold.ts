@@ -4,6 +4,7 @@ import { isChain } from "../../definitions/catalog/is-chain.ts"
 import { Conflict } from "../../definitions/error.ts"
 import { networksWithLedger } from "../../definitions/warnings/ledgers.ts"
 import { planRelease, releasedOf, type ReleaseOptions } from "../../model/hold/hold.ts"
+import { hasGoneBack, type HoldRecord } from "../../model/hold/record.ts"
 import { positionNoun } from "../../model/position-noun.ts"
 import { Engine } from "../../runtime/engine/engine.ts"
 import { isOnHold } from "../../runtime/network/hold.ts"
@@ -29,10 +30,10 @@ export const makeHoldCommands = Effect.gen(function* () {
     return `network ${network} has finished ${noun} ${reached} of the ${head} that its chain had when it resumed, so wait until the rest is confirmed and read, or pause it`
   })
 
-  const requireRescan = Effect.gen(function* () {
+  const requireRescan = Effect.fnUntraced(function* ({ beganAt }: HoldRecord) {
     const unread = yield* Effect.forEach(networksWithLedger(engine), findUnread)
     // The networks come first, because their rescan adds deliveries.
-    const obstacles = [...unread.filter((text) => text !== null), ...(yield* holds.obstacles)]
+    const obstacles = [...unread.filter((text) => text !== null), ...(yield* holds.obstacles(beganAt))]
     if (obstacles.length > 0)
       return yield* new Conflict({ reason: `the books cannot be right yet: ${obstacles.join("; ")}` })
   })
@@ -44,9 +45,11 @@ export const makeHoldCommands = Effect.gen(function* () {
     const before = yield* hold
     const plan = planRelease(holds.stored(), before, options)
     if ("refusal" in plan) return yield* new Conflict({ reason: plan.refusal })
-    if (plan.needsRescan) yield* requireRescan
+    // A record for which nothing waits yet would hold the first payout, so it needs the same care.
+    const loss = plan.ends.find(hasGoneBack)
+    if (loss !== undefined && (plan.needsRescan || before === null)) yield* requireRescan(loss)
     yield* storage.releaseHolds(plan)
-    return releasedOf(before, yield* hold)
+    return releasedOf(plan, before, yield* hold)
   })
 
   return { hold, releaseHold }

@@ -134,12 +134,12 @@ export const cancelAutoReplays = (network: string): Queries<number> =>
  */
 export function* holdAfterRestore(now: number, timeOfBackup: number | null): Queries<void> {
   const { records } = yield* readHolds()
-  const earlier = records.filter((one) => !isNewDatabase(one) && (one.holdsPayouts || one.holdsNetworks))
-  const times = [timeOfBackup, ...earlier.map(({ missingSince }) => missingSince)].filter((time) => time !== null)
+  const earlier = records.filter((one) => !isNewDatabase(one))
+  const times = [timeOfBackup, ...earlier.map(({ missingSince }) => missingSince)]
   const hasReadOn = earlier.some((one) => one.hasReadOn)
   for (const table of HOLD_TABLES) yield* run(sql`DELETE FROM ${table}`)
   yield* run(holdSql.resetHeldNetworks)
-  yield* beginHold("restored", now, times.length === 0 ? null : Math.min(...times), hasReadOn)
+  yield* beginHold("restored", now, times.every((time) => time !== null) ? Math.min(...times) : null, hasReadOn)
 }
 
 /** The cursor after which a network continues to read. Null if it has not started. */

@@ -37,5 +37,5 @@ export const releaseInDatabase = Effect.fnUntraced(function* (options: ReleaseOp
   yield* storage.putAuditRow({ ...row, outcome: "UNKNOWN" })
   yield* storage.releaseHolds(plan)
   yield* storage.putAuditRow({ ...row, outcome: "SUCCEEDED" })
-  return releasedOf(before, yield* storage.expectedHold())
+  return releasedOf(plan, before, yield* storage.expectedHold())
 })

@@ -70,19 +70,22 @@ export const copySql = {
   tableIds: sql`SELECT action, table_id FROM blockwatcher_table_ids WHERE store = $1`,
   putTableId: sql`INSERT INTO blockwatcher_table_ids (store, action, table_id) VALUES ($1, $2, $3)
     ON CONFLICT (store, action) DO UPDATE SET table_id = excluded.table_id`,
-  forgetTableId: sql`DELETE FROM blockwatcher_table_ids WHERE store = $1 AND action = $2`,
+  replaceTableId: sql`UPDATE blockwatcher_table_ids SET table_id = $3 WHERE store = $1 AND table_id = $2`,
+  forgetTableId: sql`DELETE FROM blockwatcher_table_ids WHERE store = $1 AND table_id = $2`,
 }
 
 /** Records the tables that are in use. If others were recorded, it first runs `onReplaced`. */
 function* compareTables({ store, actions, tableId }: UsedTables, onReplaced: Queries<void>): Queries<void> {
   const recorded = new Map(yield* all<[string, string]>(copySql.tableIds, store))
-  const changed = actions.filter((action) => (recorded.get(action) ?? null) !== tableId)
-  if (changed.some((action) => recorded.has(action))) yield* onReplaced
-  for (const action of changed) {
+  const oldIds = new Set(actions.flatMap((action) => recorded.get(action) ?? []).filter((id) => id !== tableId))
+  if (oldIds.size > 0) yield* onReplaced
+  // This includes the actions of other processes, whose start would otherwise begin the hold again.
+  for (const oldId of oldIds)
     yield* tableId === null
-      ? run(copySql.forgetTableId, store, action)
-      : run(copySql.putTableId, store, action, tableId)
-  }
+      ? run(copySql.forgetTableId, store, oldId)
+      : run(copySql.replaceTableId, store, oldId, tableId)
+  if (tableId === null) return
+  for (const action of actions) if (!recorded.has(action)) yield* run(copySql.putTableId, store, action, tableId)
 }
 
 function* readNewestSign(): Queries<number | null> {

@@ -134,6 +134,7 @@ export const makeFailover = Effect.gen(function* () {
     /** The database's identity, which is known once a connection was admitted. */
     identity: () => identity!,
     ended: Effect.suspend(() => ended.next),
+    isSuspected: () => isSuspected,
     /** Checks a new connection, and rejects if it must not be used. */
     admit: async (client: NativeClient): Promise<void> => {
       await Effect.runPromiseWith(context)(verify(sessionOn(client)))

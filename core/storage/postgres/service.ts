@@ -98,6 +98,7 @@ const make = Effect.fnUntraced(function* (
         return identity()
       },
       ended: failover.ended,
+      isSuspected: failover.isSuspected,
       stamp: read("stamp", (session) => {
         const { statement, committed } = stampOfCall()
         return Effect.map(session.say(statement), committed)

@@ -5,7 +5,7 @@ import { Effect } from "effect"
 import { freePort } from "../../support/free-port.ts"
 import { BIN, launchNode, temporaryFolder } from "../../support/process.ts"
 import { wait } from "../../support/wait.ts"
-import { newPath, sql } from "../storage/backup/databases.ts"
+import { backUp, newPath, sql } from "../storage/backup/databases.ts"
 import { makeService } from "./service.ts"
 
 const release = Effect.fnUntraced(function* (path: string, ...flags: ReadonlyArray<string>) {
@@ -52,6 +52,18 @@ it.live("lets the networks of a program without an API read after a restore, but
     assert.include((yield* release(path, "--reading")).text, "Still, payouts wait")
     yield* restored.until({ balance: 150 })
     assert.deepEqual(yield* restored.hold, { cause: "restored", payouts: true, networks: [] })
+  }),
+)
+
+it.live("keeps since when a copy lacks records, although a refused release has written to it", () =>
+  Effect.gen(function* () {
+    const service = yield* makeService("SQLite")
+    service.advance(-3_600_000)
+    yield* (yield* service.open(100)).kill
+    service.advance(3_600_000)
+    assert.strictEqual((yield* release(service.place)).code, 1)
+    const { hold } = yield* service.restore(yield* backUp(service.database()), "new-generation")
+    assert.isBelow(hold!.missingSince!, Date.now() - 3_000_000)
   }),
 )
 

@@ -205,4 +205,28 @@ describe("pg_restore", { tags: ["PostgreSQL"] }, () => {
       yield* restored.until({ balance: 0, paid: [100], parked: [] })
     }),
   )
+
+  it.live("of an event store is not explained by the release of a long crash", () =>
+    Effect.gen(function* () {
+      const storeUrl = yield* newDatabase
+      const service = yield* makeService("SQLite", { storeUrl })
+      yield* (yield* service.open(100)).kill
+      yield* (yield* dump(storeUrl))()
+      service.advance(20 * MINUTE)
+      const { resources } = yield* service.start()
+      assert.deepInclude(yield* resources.hold, { cause: "left_open" })
+      assert.deepInclude((yield* resources.releaseHold({ nothingLost: true })).hold, { cause: "event_store_replaced" })
+    }),
+  )
+
+  it.live("of an event store under a running process is noticed before the next payout", () =>
+    Effect.gen(function* () {
+      const storeUrl = yield* newDatabase
+      const service = yield* makeService("SQLite", { storeUrl })
+      const running = yield* service.open(100)
+      const putBack = yield* dump(storeUrl)
+      yield* Effect.andThen(running.withdraw("first", 100), putBack())
+      assert.deepEqual((yield* running.withdraw("second", 100)).paid, [100])
+    }),
+  )
 })

@@ -1,6 +1,6 @@
 /* After a restore or failover, nothing is paid until an operator has stated that the books are right. */
 import { assert, describe, it } from "@effect/vitest"
-import { Effect } from "effect"
+import { Deferred, Effect } from "effect"
 import { postgres } from "../../support/postgres.ts"
 import { allTransfers } from "../../support/scripted-network.ts"
 import { describeEachDatabase } from "../../support/suites/databases.ts"
@@ -157,6 +157,21 @@ describe("the hold of a restore", () => {
       yield* first.stop
       yield* service.restore(yield* backUp(service.database()), "auto")
       assert.deepEqual(yield* (yield* service.start()).hold, { cause: "restored", payouts: true, networks: ["test"] })
+    }),
+  )
+
+  it.live("covers a ledger that the backup lacks, if it is added before the networks start, as by a seed file", () =>
+    Effect.gen(function* () {
+      const service = yield* makeService("SQLite", { hasPayouts: false })
+      const lost = yield* service.open(100)
+      yield* lost.resources.deleteMonitor("all")
+      yield* Effect.andThen(lost.kill, yield* service.backUpAll)
+      const seeded = yield* Deferred.make<void>()
+      const restored = yield* service.start({ resources: {}, startAfter: Deferred.await(seeded) })
+      assert.isNull(yield* restored.hold)
+      yield* restored.resources.putMonitor(allTransfers(["actions"]))
+      yield* Deferred.succeed(seeded, undefined)
+      assert.deepEqual(yield* restored.hold, { cause: "restored", payouts: false, networks: ["test"] })
     }),
   )
 

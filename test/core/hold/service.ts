@@ -94,6 +94,7 @@ interface StartOptions {
   /** Starts it without actions and definitions, like a script. */
   readonly onlyEmits?: boolean
   readonly resources?: object
+  readonly startAfter?: Effect.Effect<void>
 }
 
 export const makeService = Effect.fnUntraced(function* (name: "SQLite" | "PostgreSQL", options: Options = {}) {
@@ -141,7 +142,7 @@ export const makeService = Effect.fnUntraced(function* (name: "SQLite" | "Postgr
   const definitions = hasLedger ? { networks, monitors: [allTransfers(["actions"])] } : {}
 
   const startWith = Effect.fnUntraced(function* (given: StartOptions) {
-    const { onlyEmits = false, resources: declared = definitions } = given
+    const { onlyEmits = false, resources: declared = definitions, startAfter } = given
     const scope = yield* Scope.fork(yield* Effect.scope)
     const storage = Context.get(yield* Layer.buildWithScope(database.storage, scope), Storage)
     let isKilled = false
@@ -152,6 +153,7 @@ export const makeService = Effect.fnUntraced(function* (name: "SQLite" | "Postgr
         ? EventStore.layerRuntime({ entities: [Entry], prepare: (orm) => orm.schema.update({ safe: true }) })
         : EventStore.postgres(storeUrl, [Entry])) as Layer.Layer<EventStore, Error, Storage>,
       plugins: [realChain(feed, source)],
+      ...(startAfter && { startAfter }),
       ...(!onlyEmits && { actions: allActions, resources: declared }),
     })
     const runtime = yield* Layer.buildWithScope(layer, scope)

@@ -6,7 +6,7 @@ import type { ActionView } from "../../../actions/operate/views.ts"
 import { counted } from "../../../base/format.ts"
 import { isOfDatabase } from "../../../model/causes.ts"
 import type { Hold } from "../../../model/hold/hold.ts"
-import { numbered } from "../../../model/hold/steps.ts"
+import { asNumberedText } from "../../../model/hold/steps.ts"
 import { Cluster, type Server } from "../../../runtime/cluster/cluster.ts"
 import type { Leftover } from "../../../definitions/seeds/leftovers.ts"
 import type { RuleStatus } from "../../../definitions/views.ts"
@@ -59,7 +59,7 @@ const serverFaults = ({ storage, troubles }: Conditions): ReadonlyArray<Fault> =
 
 const ofHold = ({ text, steps, since }: Hold): Fault => ({
   ...faultOf("on_hold", { kind: "server", resource: null, text, since }),
-  remedy: numbered(steps),
+  remedy: asNumberedText(steps),
 })
 
 const ofServer = ({ address }: Server): Fault =>

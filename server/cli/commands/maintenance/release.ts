@@ -1,6 +1,7 @@
 import { Effect, Option } from "effect"
 import { Command } from "effect/cli"
 import type { Released, ReleaseOptions } from "../../../../core/model/hold/hold.ts"
+import { readAddress } from "../../client/address.ts"
 import { CommandFailed } from "../../client/command-failed.ts"
 import { common, print, send } from "../../client/command.ts"
 import { isServerUp } from "../../client/is-up.ts"
@@ -15,11 +16,17 @@ const RELEASE = operation(`mutation ($reading: Boolean, $nothingLost: Boolean) {
 
 type Outcome = Omit<Released, "hold"> & { readonly hold: { readonly text: string } | null }
 
-const releaseAtServer = (url: Option.Option<string>, { reading, nothingLost }: ReleaseOptions) =>
-  Effect.map(
-    send(url, RELEASE, { reading: Option.some(reading), nothingLost: Option.some(nothingLost) }),
-    ({ releaseHold }) => ({ place: "the server's database", outcome: releaseHold as Outcome }),
-  )
+const releaseAtServer = Effect.fnUntraced(function* (
+  url: Option.Option<string>,
+  { reading, nothingLost }: ReleaseOptions,
+) {
+  const { releaseHold } = yield* send(url, RELEASE, {
+    reading: Option.some(reading),
+    nothingLost: Option.some(nothingLost),
+  })
+  const address = yield* readAddress(url, { withToken: false })
+  return { place: `the database of ${new URL(address.url).origin}`, outcome: releaseHold as Outcome }
+})
 
 const releaseWithoutServer = Effect.fnUntraced(function* (options: ReleaseOptions) {
   const { name, migrations } = yield* loadDatabase
@@ -46,9 +53,9 @@ const releaseWithoutServer = Effect.fnUntraced(function* (options: ReleaseOption
 
 function* describeRelease({ released, hold, steps }: Outcome, place: string): Iterable<string> {
   if (!released) yield `Nothing in ${place} was waiting for this release.`
-  else if (hold !== null) yield "Released a part of the hold. The audit log has your release."
+  else if (hold !== null) yield `Released a part of the hold in ${place}. The audit log has your release.`
   else
-    yield "Released the hold. With that you have stated that the books are right, and the audit log has your statement."
+    yield `Released the hold in ${place}. With that you have stated that the books are right, and the audit log has your statement.`
   if (hold !== null) yield `Still, ${hold.text}.`
   if (steps.length > 0) yield* describeSteps(steps)
 }
