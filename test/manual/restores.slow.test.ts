@@ -241,6 +241,8 @@ it.live("after the guide's restore commands, a balance cannot be withdrawn a sec
       "insert into withdrawals values ('bob:1', 'bob', 90, 'paid'); update balances set amount = 10 where customer = 'bob'"
     yield* run(`psql "$DATABASE_URL" -c "${enter}"\n${RELEASE}`)
     yield* runUntil(BOOKS, "bob:2|insufficient funds")
+    // The restored database has forgotten this request's key.
+    yield* Effect.andThen(withdraw("bob/1/90"), untilResting)
     assert.deepEqual(paid(), ["90 to bob"])
   }),
 )

@@ -10,6 +10,9 @@ import { Engine } from "../../runtime/engine/engine.ts"
 import { isOnHold } from "../../runtime/network/hold.ts"
 import { Storage } from "../../storage/storage.ts"
 
+const WAIT_OR_PAUSE =
+  "wait, and then check its ledgers again. If you pause it in the console instead, payouts go on without its missing credits and reversals"
+
 export const makeHoldCommands = Effect.gen(function* () {
   const engine = yield* Engine
   const storage = yield* Storage
@@ -22,12 +25,12 @@ export const makeHoldCommands = Effect.gen(function* () {
     if (isOnHold(engine, network))
       return `network ${network} has not read since the restore, so first run \`blockwatcher release --reading\``
     const head = holds.stored().resumedHeads.get(network)
-    if (head === undefined) return `network ${network} has not seen its chain's head yet, so wait for it, or pause it`
+    if (head === undefined) return `network ${network} has not seen its chain's head yet, so ${WAIT_OR_PAUSE}`
     if ((yield* storage.invalidation(network)) !== null) return `network ${network} is rolling back, so wait for it`
     const reached = progress?.checkpoint?.primary ?? -1
     if (reached >= head) return null
     const noun = positionNoun(isChain(catalog, network))
-    return `network ${network} has finished ${noun} ${reached} of the ${head} that its chain had when it resumed, so wait until the rest is confirmed and read, or pause it`
+    return `network ${network} has finished ${noun} ${reached} of the ${head} that its chain had when it resumed, and the rest must be confirmed and read, so ${WAIT_OR_PAUSE}`
   })
 
   const requireRescan = Effect.fnUntraced(function* ({ beganAt }: HoldRecord) {

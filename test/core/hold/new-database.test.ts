@@ -14,7 +14,7 @@ it.live("a network with a ledger fixes its start, waits across restarts, and mis
     const first = yield* service.start()
     const { checkpoint, waitingFor } = yield* first.untilPaused
     assert.isNotNull(checkpoint)
-    assert.strictEqual(waitingFor, "an operator to release the hold")
+    assert.strictEqual(waitingFor, "on hold, until an operator releases it")
     assert.deepEqual(
       (yield* first.faults).map(({ cause }) => cause),
       ["on_hold"],

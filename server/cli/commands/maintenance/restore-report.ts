@@ -104,7 +104,7 @@ function* describeNewGeneration(restored: Restored): Iterable<string> {
   const { takenOver, uses } = restored
   yield "The backup does not know what was delivered after it was made, so the database starts a new generation:"
   yield "  Later matches that are still canonical are delivered again, with the same match id and a new delivery id."
-  yield '  Later matches that a reorg has removed are not retracted. Sinks with "resets": true get a reset, which undoes them.'
+  yield '  Later matches that a reorg has removed are not retracted. Sinks with "resets": true get a reset, which undoes them. In other ledgers, reconcile finds them.'
   if (takenOver === null) yield* describeLostChanges(restored)
   if (uses.alerts) {
     yield "  Alerts that fired after the backup may never be resolved. Before you start the server, close all open alerts at each receiver"
@@ -125,7 +125,8 @@ function* describeHold({ payouts, networks, text, steps }: Hold): Iterable<strin
 /** What an operator must know after a restore, as lines. */
 export function* describeRestore(restored: Restored): Iterable<string> {
   const { time, networks, isNewGeneration, takenOver, keptAs, leftOut, forgotten, isUnsafeMove } = restored
-  if (time !== null) yield describeTime(time)
+  // A backup of an old copy is younger than its data, and then only the hold has the time that matters.
+  if (time !== null && (restored.hold?.missingSince ?? Infinity) >= Date.parse(time)) yield describeTime(time)
   if (keptAs !== null) {
     const caveat = dirname(keptAs) === tmpdir() ? " That folder is temporary, so move the file if you need it." : ""
     yield `The replaced database is kept as ${keptAs}.${caveat}`
