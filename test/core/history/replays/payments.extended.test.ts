@@ -11,7 +11,7 @@ import { simulatedNode } from "../../../../server/devnet/simulated/node.ts"
 import { addressOf, TRANSFER, transfer as tokenTransfer } from "../../../../server/devnet/simulated/transfer.ts"
 import { lettersIn, lettersOf, waitForLetters } from "../../../support/dead-letters.ts"
 import { freePort } from "../../../support/free-port.ts"
-import { releaseNetworks } from "../../../support/hold.ts"
+import { releaseNetworks, releaseNewDatabase } from "../../../support/hold.ts"
 import { fast } from "../../../support/host-sinks.ts"
 import { waitForEnd, waitForNetwork } from "../../../support/network.ts"
 import { type Answer, respond, startReceiver } from "../../../support/receiver.ts"
@@ -229,7 +229,7 @@ describe.concurrent("a payment that is sent again", () => {
         sinks: [{ id: "ledger", module: "webhook", config: { url: ledger.url } }],
         monitors: [allTransfers(["ledger"], { selector })],
       }
-      yield* startRuntime({ plugins: [evmRpc, webhook], resources })
+      yield* releaseNewDatabase(yield* startRuntime({ plugins: [evmRpc, webhook], resources }))
       yield* ledger.waitForBalance(1)
       assert.deepStrictEqual(ledger.requests.slice(4, 6), ["+10", "+1"])
     }),

@@ -2,6 +2,7 @@ import { hash } from "node:crypto"
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { solanaDeposits } from "../../../../plugins/sources/solana-rpc/index.ts"
+import { releaseNewDatabase } from "../../../support/hold.ts"
 import { addressOf, SOL, transferSol, transferTokens } from "../../../support/solana-ledger.ts"
 import { close, start, sync, wrap } from "./wallets.ts"
 import { alice, bob, carol, payAlice, toAlice, watch } from "./watch.ts"
@@ -23,7 +24,8 @@ describe("a payment on Solana", () => {
         const transaction = ledger.send([transferSol(bob, alice, SOL)], { payer: bob })
         const slot = ledger.mine()
         const matchOf = Effect.fnUntraced(function* (config: object, coin: object) {
-          const { reached, matches } = yield* watch({ url: node.url, start: slot, ...config }, { coin })
+          const { runtime, reached, matches } = yield* watch({ url: node.url, start: slot, ...config }, { coin })
+          yield* releaseNewDatabase(runtime)
           yield* reached(slot)
           return matches[0]!
         }, Effect.scoped)
