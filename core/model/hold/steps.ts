@@ -23,7 +23,9 @@ const timeOf = (ms: number): string => new Date(ms).toISOString()
 
 type Since = Pick<HoldRecord, "missingSince">
 
-const since = ({ missingSince }: Since): string => `since ${missingSince === null ? "the loss" : timeOf(missingSince)}`
+const timeOfLoss = ({ missingSince }: Since): string => (missingSince === null ? "the loss" : timeOf(missingSince))
+
+const since = (record: Since): string => `since ${timeOfLoss(record)}`
 
 /** Says what waits, why, and since when records may be missing. */
 export const textOf = ({ cause, missingSince }: HoldRecord, { payouts, networks }: Waiting): string => {
@@ -65,15 +67,26 @@ const decideParked = ({ payouts }: Pick<Waiting, "payouts">): string =>
     : "") +
   "Repeat this until the networks have caught up, and nothing new is parked."
 
+/** A payment can be mined before the time of the loss, and credited after it. */
 const checkLedgers = (record: HoldRecord): ReadonlyArray<string> => [
-  `Once the networks have caught up, check each ledger with \`blockwatcher reconcile\`, ${record.hasReadOn ? `for the blocks ${since(record)}` : "from the block that `restore` has printed"}. Pass --rows with an export of its table, and follow the advice.`,
+  `Once the networks have caught up, check each ledger with \`blockwatcher reconcile\`, ${record.hasReadOn ? `from well before ${timeOfLoss(record)}` : "from the block that `restore` has printed"}. Pass --rows with an export of its table, and follow the advice.`,
   `Remove the addresses that you had retired ${since(record)}. Their late payments are credited now, so debit any that you had refunded or credited by hand.`,
 ]
 
-const correctBooks = (record: Since): string =>
-  `Ask your provider for its payouts ${since(record)}, and for each withdrawal that your tables show as unfinished. Then correct your tables in one transaction. ` +
+/** Two databases are never saved at the same moment, and the runtime knows only the time of its own. */
+const ifTablesAreOlder = ({ cause, missingSince }: HoldRecord): ReadonlyArray<string> =>
+  cause === "restored" && missingSince !== null
+    ? [
+        `If you have restored your own tables to a time before ${timeOf(missingSince)}, go back to that time in each step, and begin \`reconcile\` well before it.`,
+      ]
+    : []
+
+/** A held delivery can be a retried payout or a repeated request, so it says nothing about a withdrawal from before. */
+const correctBooks = (record: HoldRecord): string =>
+  `Ask your provider for its payouts ${record.cause === "event_store_replaced" ? "since the copy was made" : since(record)}, and for each withdrawal that your tables show as unfinished. Then correct your tables in one transaction. ` +
   "Each withdrawal that it has paid or accepted must be there under its ID, marked as paid and debited once. Never emit it again. " +
-  "Reject and refund every other unfinished withdrawal, unless its delivery is parked as held and the corrected balance covers it. Cancel a held one that you reject."
+  `Reject and refund every other unfinished withdrawal from before ${timeOf(record.beganAt)}. ` +
+  "Then cancel each held delivery of a withdrawal that your tables show as finished, or it is paid after the release."
 
 const STATEMENT = "With that you state that the books are right, which the runtime cannot check."
 
@@ -84,9 +97,10 @@ export const stepsAfterRelease = (record: HoldRecord): ReadonlyArray<string> => 
 ]
 
 const stepsAfterLoss = (record: HoldRecord, waiting: Waiting, hasLedger: boolean): ReadonlyArray<string> => {
+  const first = [PAUSE, ...ifTablesAreOlder(record)].join(" ")
   if (!waiting.payouts)
     return [
-      PAUSE,
+      first,
       repeatChanges(record),
       "Run `blockwatcher release`, which lets the networks read.",
       ...stepsAfterRelease(record),
@@ -96,7 +110,7 @@ const stepsAfterLoss = (record: HoldRecord, waiting: Waiting, hasLedger: boolean
     "Run `blockwatcher release --reading`, which lets only the networks go on.",
   ]
   return [
-    PAUSE,
+    first,
     ...(waiting.networks.length > 0 ? beforeReading : []),
     ...(hasLedger && record.cause === "commits_lost" ? [repeatChanges(record)] : []),
     decideParked(waiting),
@@ -121,7 +135,8 @@ export const stepsOf = (record: HoldRecord, waiting: Waiting, hasLedger: boolean
         nothingLost("a planned move"),
         OTHERWISE_PAUSE,
         'If the event store is an older copy, follow "Only your own tables were restored" in the guide "Back up and restore". ' +
-          "In short, cancel each payout of the copy in `blockwatcher actions list --state parked`, and run `blockwatcher actions repair ACTION` for each ledger.",
+          "In short, cancel each payout of the copy in `blockwatcher actions list --state parked`, and enter the customers and addresses that it lacks. " +
+          "Then run `blockwatcher actions repair ACTION` and `blockwatcher reconcile` for each ledger.",
         correctBooks(record),
         `Run \`blockwatcher release --nothing-lost\`. ${STATEMENT}`,
       ]
