@@ -11,6 +11,7 @@
  *
  * Every fourth seed then plays changes of two ledgers' lists (lists/play.ts). On PostgreSQL, every seed plays only those.
  * Another fourth plays deposits that trigger payouts without a key (payouts/play.ts).
+ * With `--restores`, a seed plays only the loss of a database instead (restores/play.ts).
  */
 import { Effect } from "effect"
 import { Resources } from "../../../core/index.ts"
@@ -31,6 +32,7 @@ import { backfillUnsent, drawWaits, LONGEST_WAIT, makeOperatorSteps, totalOf } f
 import { Oracle } from "./oracle.ts"
 import { playPayouts } from "./payouts/play.ts"
 import { makeProcessSteps } from "./process-steps.ts"
+import { playRestores } from "./restores/play.ts"
 import { heal, type Ledger, type Scene, STEP_MS, type Steps } from "./scene.ts"
 import { Server } from "./server.ts"
 import { Trigger } from "./trigger.ts"
@@ -159,7 +161,7 @@ export const playSmall = (
   seed: number,
   trace: (line: string) => void,
   reached: Set<string>,
-  postgres?: Postgres,
+  { postgres, restores }: { readonly postgres: Postgres | undefined; readonly restores: boolean },
 ): Promise<ReadonlyArray<string>> =>
   Effect.gen(function* () {
     const violations: Array<string> = []
@@ -175,6 +177,10 @@ export const playSmall = (
     }
     const randomFor = (stream: string) => new Random(seed, stream)
     const startChain = CHAINS[seed % CHAINS.length]!
+    if (restores) {
+      yield* playRestores({ seed, randomFor, log, reach, report }, startChain, postgres !== undefined)
+      return violations
+    }
     const lists = playLists({ randomFor, log, reach, report }, startChain, postgres)
     if (postgres !== undefined) return yield* Effect.as(lists, violations)
     const nodes = randomFor("nodes").pick([1, 2, 2, 3])

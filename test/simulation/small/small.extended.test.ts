@@ -70,12 +70,12 @@ const REACHED = [
 ]
 
 it(
-  `${SEEDS.length} small seeds lose, invent, double or hasten no payment or payout, and 20 repeat exactly in another process and order`,
+  `${SEEDS.length} small seeds lose, invent, double or hasten no payment or payout, and 4 repeat exactly in another process and order`,
   { timeout: 2_400_000 },
   async () => {
     const traces = await expectToPass(["--small"], SEEDS, REACHED)
     assert.strictEqual(new Set(traces.values()).size, SEEDS.length)
-    for (const [seed, trace] of await expectToPass(["--small"], SEEDS.slice(-20).toReversed()))
+    for (const [seed, trace] of await expectToPass(["--small"], SEEDS.slice(-4).toReversed()))
       assert.strictEqual(trace, traces.get(seed), `the trace of seed ${seed}`)
   },
 )

@@ -3,9 +3,9 @@
  * that it knows, `/wire` ignores keys, and `/quote` and `/closed` change nothing. After a while, it forgets each key.
  */
 import { text } from "node:stream/consumers"
+import { setTimeout as sleep } from "node:timers/promises"
 import { Effect } from "effect"
 import { listen } from "../../../support/listen.ts"
-import { sleep } from "../../world/scheduler.ts"
 import type { Scene } from "../scene.ts"
 
 /** How long the exchange's bank remembers a key. */
