@@ -12,12 +12,15 @@ const TIMEOUT_MS = 300_000
 
 const STACK = /\n\s+at .*:\d+:\d+/
 
+/** Each process that opens the database replaces the sign of life with its own, and must mark it as a clean stop. */
+const columnsOf = (table: unknown) => (table === "blockwatcher_signs_of_life" ? "has_stopped" : "*")
+
 /** Everything that a database holds. */
 const rowsOf = (path: string): unknown => {
   const native = new DatabaseSync(path, { readOnly: true })
   try {
     const tables = native.prepare("select name from sqlite_master where type = 'table' order by name").all()
-    return tables.map(({ name }) => [name, native.prepare(`select * from "${String(name)}"`).all()])
+    return tables.map(({ name }) => [name, native.prepare(`select ${columnsOf(name)} from "${String(name)}"`).all()])
   } finally {
     native.close()
   }
