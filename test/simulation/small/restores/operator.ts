@@ -191,10 +191,11 @@ export class Operator {
     return service.attempt(isBooked ? "cancel" : "retry", id)
   }
 
-  /** Decides on deliveries until the network has read all that is mined now, and twice in a row only held ones are left. */
+  /** Decides on deliveries until the network has read all that it may, and twice in a row only held ones are left. */
   async catchUp({ cancelsPayouts }: { readonly cancelsPayouts: boolean }): Promise<void> {
     const { site, service, people, confirmations, reach } = this.#setup
-    const { head } = people
+    // The hold of a replaced event store keeps the network waiting until its one release.
+    const head = (await service.ask("hold"))?.cause === "event_store_replaced" ? 0 : people.head
     for (let i = 0; i < confirmations; i++) await people.mineEmpty()
     let open: ReadonlyArray<DeliveryView> = []
     let wasIdle = false
