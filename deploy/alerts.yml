@@ -68,6 +68,13 @@ groups:
           summary: "Network {{ $labels.network }} may deliver matches before they are final."
           description: "Add a node that reports the safe and finalized blocks, or set the network's confirmations to a number of blocks that lasts as long as its chain's finality."
 
+      - alert: BlockwatcherFinalityMissing
+        expr: blockwatcher_trouble_start_time_seconds{cause="finality_missing"}
+        labels: { severity: critical }
+        annotations:
+          summary: "Payments of {{ $labels.network }} wait, because no node reports which blocks are final."
+          description: "Add a node that reports the safe and finalized blocks, or set the network's confirmations to a number of blocks that lasts as long as its chain's finality. Nothing is lost meanwhile."
+
       - alert: BlockwatcherConfirmationsUnknown
         expr: blockwatcher_trouble_start_time_seconds{cause="confirmations_unknown"}
         for: 1m

@@ -15,5 +15,13 @@ export const hasLedger = (around: Definitions, network: string): boolean =>
     ?.payments.values()
     .some(({ stored: { definition } }) => definition.gate == null || ledgersOf(around, definition).length > 0) ?? false
 
+/** Whether the feed is the ledger of one of a network's payment monitors. */
+export const isFeedLedger = (around: Definitions, network: string): boolean =>
+  around.catalog.totals
+    .get(network)
+    ?.payments.values()
+    .some(({ stored: { definition } }) => definition.gate == null && ledgersOf(around, definition).length === 0) ??
+  false
+
 export const networksWithLedger = (around: Definitions): ReadonlyArray<string> =>
   [...around.catalog.networks.keys()].filter((network) => hasLedger(around, network))

@@ -62,11 +62,13 @@ const digestWarning = (
   return causes.length === 0 ? [] : [`sink ${id} will get digests (${causes.join(", ")}), but its ${problem}`]
 }
 
-/** The sinks of a monitor that may keep a ledger: all but the log and the destinations, which people read. */
-export const ledgersOf = ({ catalog, sinks }: Omit<Surroundings, "plugins">, monitor: MonitorDefinition) =>
-  catalog
-    .effectiveSinks(monitor)
-    .filter((id) => !catalog.isDestination(id) && sinks.get(id)?.definition.module !== "log")
+/** Whether a sink may keep a ledger. All may but the log and the destinations, which people read. */
+export const mayKeepLedger = ({ catalog, sinks }: Omit<Surroundings, "plugins">, sink: string): boolean =>
+  !catalog.isDestination(sink) && sinks.get(sink)?.definition.module !== "log"
+
+/** The sinks of a monitor that may keep a ledger. */
+export const ledgersOf = (around: Omit<Surroundings, "plugins">, monitor: MonitorDefinition) =>
+  around.catalog.effectiveSinks(monitor).filter((id) => mayKeepLedger(around, id))
 
 /** What may keep a ledger of a monitor's matches, in words, or null. Without sinks, any program may read them from the feed. */
 export const ledgerKeepersOf = (around: Omit<Surroundings, "plugins">, monitor: MonitorDefinition): string | null => {

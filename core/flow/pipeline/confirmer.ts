@@ -10,6 +10,8 @@
  * - After the confirmations of a sink are removed, its new deliveries do not overtake those that still wait.
  * - The network's own confirmations hold for every recipient, also in blocks that were read before they were raised. If a
  *   wait of 12 moves from a sink to the network at head 105, a match of block 100 still waits for block 112.
+ * - A number of blocks that stands in for the network's tag confirms nothing for a ledger. Such blocks have passed no wait,
+ *   so their late matches are held back too, also after a restart.
  */
 import { Effect } from "effect"
 import { type ChainDepth, type Confirmations, newestConfirmed } from "../../model/confirmations.ts"
@@ -29,6 +31,8 @@ const PAGE = 500
 export interface NetworkDepth {
   readonly wait: Confirmations
   readonly confirmed: number
+  /** Whether `confirmed` is a guess, because no node has the tag that the network waits for. */
+  readonly isAssumed: boolean
 }
 
 /** Whether a recipient's deliveries can wait. Those of a deleted sink cannot, so that they become dead letters. */
@@ -50,7 +54,7 @@ export const makeConfirmer = Effect.fnUntraced(function* (
 ) {
   const { network, owner, storage, status } = yield* OwnedNetwork
   const monitors = yield* NetworkMonitors
-  const { confirmationsOf, networkWait } = monitors
+  const { confirmationsOf, networkWait, ledgers } = monitors
   /** The source's last report, and the last whole primary that was committed then. */
   let known: { readonly depth: ChainDepth; readonly ofNetwork: NetworkDepth; readonly committed: number } | null = null
   /** The recipients that may have unconfirmed deliveries. */
@@ -58,6 +62,17 @@ export const makeConfirmer = Effect.fnUntraced(function* (
   let isDue = true
   /** The wait of the network that every block read so far has passed. */
   let passedWait: Confirmations = 0
+  /** Whether the last poll has only assumed which blocks have the network's tag. */
+  let isAssumed = false
+
+  const isLedger = (recipient: string): boolean =>
+    ledgers !== undefined && ledgers.mayKeep(recipient) && ledgers.getsPayments(recipient)
+
+  /** Whether a recipient needs the real tag. Its payments may be of a monitor that was disabled or deleted since. */
+  const needsTag = (recipient: string) =>
+    ledgers?.mayKeep(recipient) === true && !ledgers.getsPayments(recipient)
+      ? storage.hasUnconfirmedPayment(network, recipient)
+      : Effect.succeed(isLedger(recipient))
 
   /** Whether the network may have read blocks that its current wait does not confirm yet. */
   const isAhead = (): boolean => !covers(passedWait, networkWait() ?? 0)
@@ -88,6 +103,7 @@ export const makeConfirmer = Effect.fnUntraced(function* (
       for (const { recipient, primary } of status.unconfirmed) {
         const upTo = Math.min(limitOf(recipient), limitOfNetwork())
         if (primary > upTo) continue
+        if (known?.ofNetwork.isAssumed === true && networkWait() !== 0 && (yield* needsTag(recipient))) continue
         if (confirmationsOf(recipient) === 0 && networkWait() === 0 && !warned.has(recipient)) {
           warned.add(recipient)
           yield* warnOfRemoval(recipient, primary)
@@ -117,19 +133,22 @@ export const makeConfirmer = Effect.fnUntraced(function* (
       passedWait = stored
     }),
     /** Whether `notePoll` must see a poll. It does not ask the database. */
-    needsPoll: ({ wait }: NetworkDepth): boolean => wait !== passedWait,
+    needsPoll: (poll: NetworkDepth): boolean =>
+      poll.isAssumed !== isAssumed || (poll.isAssumed ? 0 : poll.wait) !== passedWait,
     /** Whether a commit must store the deliveries for a recipient as unconfirmed. */
-    mustWait: (recipient: string): boolean => mustWait(recipient, isAhead()),
+    mustWait: (recipient: string): boolean => mustWait(recipient, isAhead() && (!isAssumed || isLedger(recipient))),
     /** Like `mustWait`, for what no block has caused, such as an alert's end after an edit. That needs no node's answer. */
     mustAlertWait: (recipient: string): boolean => mustWait(recipient, false),
     /**
      * Updates the passed wait from a poll of the source, when the batches of earlier runs are committed. It stores that wait
      * before the batches that follow from the poll, or blocks read with a lowered wait could pass for confirmed after a crash.
      */
-    notePoll: Effect.fnUntraced(function* ({ wait, confirmed }: NetworkDepth, committed: Cursor) {
-      const passed = covers(passedWait, wait) || confirmed >= committed.primary ? wait : 0
+    notePoll: Effect.fnUntraced(function* (poll: NetworkDepth, committed: Cursor) {
+      const { wait, confirmed } = poll
+      const passed = !poll.isAssumed && (covers(passedWait, wait) || confirmed >= committed.primary) ? wait : 0
       if (passed !== passedWait) yield* storePassedWait(passed)
       passedWait = passed
+      isAssumed = poll.isAssumed
     }),
     /** Takes a report of the source, after all batches before it are committed. */
     noteDepth: (depth: ChainDepth, ofNetwork: NetworkDepth, committed: Cursor): void => {

@@ -27,6 +27,13 @@ export class NetworkMonitors extends Context.Service<
     readonly confirmationsOf: (recipient: string, depth?: ChainDepth) => Confirmations | null
     /** The confirmations that the network itself waits for, by its current definition. Null if they are unknown. */
     readonly networkWait: () => Confirmations | null
+    /** Tells the ledgers among the sinks and actions. */
+    readonly ledgers?: {
+      /** Whether a recipient is of a kind that can keep a ledger, unlike a chat. */
+      readonly mayKeep: (recipient: string) => boolean
+      /** Whether a recipient gets the matches of an enabled payment monitor. */
+      readonly getsPayments: (recipient: string) => boolean
+    }
     /** For a new monitor of a watch, until it takes effect: the primary after which it must judge. */
     readonly sinceOf: (monitor: string) => number | undefined
     readonly isDerived?: (monitor: string) => boolean

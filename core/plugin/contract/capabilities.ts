@@ -203,6 +203,19 @@ export const UsePeer = Context.Reference<UsePeer>("blockwatcher/UsePeer", {
   defaultValue: (): UsePeer => () => Effect.fail(new SourceUnavailable({ reason: "it does not exist" })),
 })
 
+/** @internal What a source may ask about the ledgers of its network. The answers change with the definitions. */
+export interface Ledgers {
+  /** Whether an action, a sink or a reader of the feed may credit the network's payments. */
+  readonly exist: () => boolean
+  /** Whether the feed is the ledger of a monitor. It gets each payment as soon as that is read. */
+  readonly includeFeed: () => boolean
+}
+
+/** @internal The ledgers of the network that a source reads for. A source that is built for a backtest or a lookup has none. */
+export const Ledgers = Context.Reference<Ledgers>("blockwatcher/Ledgers", {
+  defaultValue: () => ({ exist: () => false, includeFeed: () => false }),
+})
+
 /** Another network that a selector reads. It must have the same plugin. */
 export interface PeerUse {
   readonly network: string

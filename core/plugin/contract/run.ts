@@ -203,6 +203,8 @@ export interface SourcePoll extends SourceHead {
   readonly finality?:
     | { readonly time: number; readonly usualMs?: number | undefined; readonly primary?: number | undefined }
     | undefined
+  /** @internal Set if `confirmed` is a guess, because no node has the tag that the network waits for. Ledgers then wait. */
+  readonly isAssumed?: boolean | undefined
   /** @internal The chain has halted if its head stands still for this long. It enables the fault `chain_silent`. */
   readonly standstillMs?: number | undefined
   /**

@@ -1,6 +1,7 @@
 import type { MonitorEntry } from "../../definitions/catalog/catalog.ts"
 import { trackedOf } from "../../definitions/catalog/monitor-table.ts"
 import { noticeDestinations } from "../../definitions/consequences/notices.ts"
+import { mayKeepLedger } from "../../definitions/warnings/warnings.ts"
 import { sinceOf } from "../../definitions/watches/coverage.ts"
 import { custodyOf } from "../../definitions/watches/custody.ts"
 import { repeatOf } from "../../model/gate.ts"
@@ -41,6 +42,10 @@ export const catalogMonitors = ({ catalog, sinks, network, interests, waits }: S
       catalog.sinksOf(network, monitor) === null ? [] : (catalog.monitors.get(monitor)!.stored.definition.sinks ?? []),
     confirmationsOf: (recipient, depth) => waits.of(recipient, depth),
     networkWait: () => waits.ofNetwork,
+    ledgers: {
+      mayKeep: (recipient) => mayKeepLedger({ catalog, sinks }, recipient),
+      getsPayments: (recipient) => waits.getsPayments(recipient),
+    },
     sinceOf: (monitor) => sinceOf(catalog, monitor),
     isDerived: (monitor) => catalog.watches.isDerived(monitor),
     revealsControl: (monitor) => custodyOf(catalog, monitor)?.reveals === "control",

@@ -61,6 +61,18 @@ export class NetworkWaits {
     return stored === undefined ? 0 : networkWaitOrNull(plugins, stored.definition)
   }
 
+  /** Whether a sink or an action gets the matches of an enabled payment monitor of this network. */
+  getsPayments(recipient: string): boolean {
+    const { network, catalog } = this.#options
+    const action = actionOf(recipient)
+    const releases = action === null ? [] : this.#releasesOf(action)
+    return [...(catalog.totals.get(network)?.payments ?? [])].some(({ stored: { definition } }) => {
+      if (!catalog.effectiveSinks(definition).includes(action === null ? recipient : OUTBOX_SINK)) return false
+      // An action that no process knows may take any monitor.
+      return releases.length === 0 || releases.some(({ monitors }) => monitors.includes(definition.id))
+    })
+  }
+
   /** A recipient's confirmations on this network, in each of its definitions. Null stands for a map that lacks the network. */
   #declared(recipient: string): ReadonlyArray<Confirmations | null> {
     const { network, catalog } = this.#options

@@ -59,6 +59,8 @@ export interface UnconfirmedOperations {
    * among them, it refreshes `others`, whose confirmations decide about the release.
    */
   readonly oldestUnconfirmed: (network: string, others?: OtherProcesses) => Read<ReadonlyArray<OldestUnconfirmed>>
+  /** Whether a payment is among a recipient's unconfirmed deliveries. It may read them all. */
+  readonly hasUnconfirmedPayment: (network: string, recipient: string) => Read<boolean>
   /**
    * Releases about `limit` of a recipient's unconfirmed deliveries up to a primary, oldest block first. Those of a sink
    * join its backlog, and are returned in order. Those of an action become its deliveries.
@@ -97,6 +99,8 @@ export const unconfirmedSql = {
   nextUnconfirmed: sql`SELECT ${OLDEST} FROM ${UNCONFIRMED} AND d.network = $1 AND d.sink > $2
     ORDER BY d.sink, d.primary_pos, d.seq LIMIT 1`,
   countUnconfirmed: sql`SELECT count(*) FROM ${UNCONFIRMED} AND d.network = $1 AND d.sink = $2`,
+  unconfirmedPayment: sql`SELECT 1 FROM ${UNCONFIRMED} AND d.network = $1 AND d.sink = $2
+    AND (SELECT payload FROM matches WHERE pk = d.match_pk) LIKE '%"payment_id":%' LIMIT 1`,
   confirmedPage: sql`SELECT ${CONFIRMED} FROM ${UNCONFIRMED} AND d.network = $1 AND d.sink = $2 AND d.primary_pos <= $3
     ORDER BY d.primary_pos, d.seq LIMIT $4`,
   markAttempted: sql`UPDATE deliveries SET attempts = 1 WHERE seq ${anyOf("$1")}`,
@@ -228,6 +232,11 @@ export const unconfirmedOperations = ({ read, write }: Database): UnconfirmedOpe
         if (count > 0) found.push({ network, sink, ...first, count })
       }
       return found
+    }),
+
+  hasUnconfirmedPayment: (network, recipient) =>
+    read("hasUnconfirmedPayment", function* () {
+      return (yield* all(unconfirmedSql.unconfirmedPayment, network, recipient)).length > 0
     }),
 
   releaseConfirmed: (owner, { recipient, upTo, limit }) =>

@@ -109,5 +109,5 @@ export const makeFollower = (given: RunParts) => {
     return chain.nodes.list.length === 1 ? poll : Effect.raceFirst(poll, agreement.due)
   }
 
-  return { step, wait, confirmations, agreement, deferrals, audit }
+  return { step, wait, head: polls.highest, confirmations, agreement, deferrals, audit }
 }

@@ -1,5 +1,5 @@
 import { Effect } from "effect"
-import { type RecordId, type SourceRun, startOf } from "../../../../core/plugin/index.ts"
+import { type Ledgers, type RecordId, type SourceRun, startOf } from "../../../../core/plugin/index.ts"
 import type { Config } from "../config.ts"
 import type { BackgroundReads } from "../reading/background-reads.ts"
 import type { Chain } from "../reading/chain.ts"
@@ -48,6 +48,7 @@ export interface RunParts {
   readonly code: CodeCheck
   readonly filters: FilterCheck
   readonly run: SourceRun<Selector>
+  readonly ledgers: Ledgers
 }
 
 /**
@@ -57,7 +58,7 @@ export interface RunParts {
  * @param record stores a fact about the chain
  */
 export const makeParts = (given: RunParts, next: () => number, record: (id: RecordId) => Effect.Effect<void>) => {
-  const { chain, database, config, announcements, watch, background, run } = given
+  const { chain, database, config, announcements, watch, background, run, ledgers } = given
   const factories = new Factories(run.resume.records)
   const start = run.resume.start ?? startOf(0)
   const past = new FactoryPast(chain, factories, start)
@@ -67,7 +68,13 @@ export const makeParts = (given: RunParts, next: () => number, record: (id: Reco
   })
   // Keep a hash for every block in which a reorg is followed.
   const known = new HashWindow(Math.max(KEPT_HASHES, run.resume.depth + 1), run.resume.anchors)
-  const confirmations = new Confirmations(config.confirmations, chain.nodes, run.resume.records, record)
+  const confirmations = new Confirmations(
+    config.confirmations,
+    chain.nodes,
+    run.resume.records,
+    record,
+    ledgers.includeFeed,
+  )
   const recent = new RecentHeaders(chain)
   const depths = new DepthReports(chain, run, known)
   const poller = new HeadPoller(chain, recent, config, announcements, confirmations, depths)

@@ -1,6 +1,6 @@
 import { Clock, Effect, FiberSet, type Scope } from "effect"
 import {
-  makeTrouble,
+  Ledgers,
   nextOf,
   type SourceOutcome,
   type SourceRefused,
@@ -13,6 +13,7 @@ import { makeFollower } from "./follower.ts"
 import type { HeadAnnouncements } from "./head/announcements.ts"
 import { DatabaseWaits } from "./head/database-waits.ts"
 import { makeLagWatch } from "./head/lag-watch.ts"
+import { makeMissingTagReport } from "./head/missing-tag.ts"
 import { BackgroundReads } from "../reading/background-reads.ts"
 import type { Chain } from "../reading/chain.ts"
 import type { CodeCheck } from "../reading/code-check.ts"
@@ -40,13 +41,14 @@ export const runChain = Effect.fnUntraced(function* (
   const ahead = new RangesAhead(chain, yield* Effect.scope)
   const fibers = yield* FiberSet.make<void, never>()
   const background = new BackgroundReads(chain, fibers)
-  const parts = { chain, database, config, announcements, watch, ahead, background, code, filters }
+  const ledgers = yield* Ledgers
+  const parts = { ledgers, chain, database, config, announcements, watch, ahead, background, code, filters }
   const follower = makeFollower({ ...parts, run: database.trackRun(run) })
   yield* cutGaps(chain.answers, nextOf(run.resume.cursor))
   yield* follower.deferrals.resume
   yield* Effect.addFinalizer(() => follower.deferrals.endFindings)
   yield* rereads.follow(follower.deferrals)
-  const setTrouble = yield* makeTrouble()
+  const reportMissingTag = yield* makeMissingTagReport(chain, follower.confirmations, ledgers)
   let reported: string | null = null
   const report = (own: string | null) =>
     Effect.suspend(() => {
@@ -65,8 +67,7 @@ export const runChain = Effect.fnUntraced(function* (
       if (!chain.readCheck.isEmpty) yield* background.fork(chain.readCheck.tryDue)
       if (step._tag === "Invalidated" || step._tag === "Completed") return step
       yield* report(step.error)
-      const { warning } = follower.confirmations
-      setTrouble(warning === null ? null : "finality_assumed", warning ?? undefined)
+      yield* reportMissingTag(follower.head())
       if (step._tag !== "Idle") continue
       const now = yield* Clock.currentTimeMillis
       for (const { client } of chain.nodes.list) client.rate.idle(now)

@@ -36,7 +36,7 @@ const setUp = Effect.fnUntraced(function* (waits: { network: number; sink: numbe
     } as NetworkMonitors["Service"]),
   )
   let committed = endOf(0)
-  const depthAt = (head: number) => ({ wait: waits.network, confirmed: head - waits.network })
+  const depthAt = (head: number) => ({ wait: waits.network, confirmed: head - waits.network, isAssumed: false })
   return {
     waits,
     commit: Effect.fnUntraced(function* (...blocks: ReadonlyArray<number>) {

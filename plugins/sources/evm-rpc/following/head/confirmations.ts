@@ -57,12 +57,14 @@ export const readConfirmedHead = (
 
 /**
  * Which blocks are confirmed. A tag is replaced by a depth only if no node ever reported it, in this run or an earlier one.
- * While a known tag is missing, the newest confirmed block stays where it is.
+ * While a known tag is missing, the newest confirmed block stays where it is. So it does while the feed is a ledger, because
+ * nothing can hold back what the feed gets.
  */
 export class Confirmations {
   readonly #wanted: Config["confirmations"]
   readonly #nodes: Nodes
   readonly #record: (record: RecordId) => Effect.Effect<void>
+  readonly #isFeedLedger: () => boolean
   #isKnown: boolean
   #usesDepth = false
   #omissions = 0
@@ -76,7 +78,9 @@ export class Confirmations {
     nodes: Nodes,
     records: ReadonlyArray<RecordId>,
     record: (record: RecordId) => Effect.Effect<void>,
+    isFeedLedger: () => boolean = () => false,
   ) {
+    this.#isFeedLedger = isFeedLedger
     this.#wanted = wanted
     this.#nodes = nodes
     this.#record = record
@@ -104,11 +108,19 @@ export class Confirmations {
       : `${what}; waiting until it is clear whether any node does. ${remedy}`
   }
 
+  /** Whether no node has the tag, so that a depth replaces it. */
+  get isAssumed(): boolean {
+    return this.#usesDepth
+  }
+
   /** Says which depth replaces the tag; null if none does. It can be far from final: Arbitrum makes 64 blocks in 16 s. */
   get warning(): string | null {
     const wanted = this.#wanted
     if (!this.#usesDepth || typeof wanted === "number") return null
-    return `no node knows the ${wanted} block; ${DEPTH_OF[wanted]} confirmations are used instead`
+    const instead = this.#isFeedLedger()
+      ? "no block is read, because the feed is a ledger"
+      : `${DEPTH_OF[wanted]} confirmations are used instead, except for ledgers`
+    return `no node knows the ${wanted} block; ${instead}`
   }
 
   /** The newest confirmed block after a poll. */
@@ -136,7 +148,7 @@ export class Confirmations {
       this.#usesDepth = true
       yield* Effect.logWarning(this.warning)
     }
-    return this.#usesDepth ? latest.number - DEPTH_OF[wanted] : this.#tagged
+    return this.#usesDepth && !this.#isFeedLedger() ? latest.number - DEPTH_OF[wanted] : this.#tagged
   })
 
   get #isUnknownToAll(): boolean {

@@ -197,6 +197,7 @@ export class HeadPoller {
       clock: "exact",
       staleness: stalenessOf(nodeHeadOf(this.#config.chain_id, by, latest)),
       finality: this.#finality(last),
+      isAssumed: this.#confirmations.isAssumed,
       standstillMs: HALT_MS,
       rhythm,
     }
