@@ -23,7 +23,7 @@ export const credit = Action.whileStanding({
   on: [
     ...evmDeposits({ network: "devnet", list: "eth-customers", tokens: [TOKEN], own: ["wallets"] }),
     ...bitcoinDeposits({ network: "btc", list: "btc-customers" }),
-    ...solanaDeposits({ network: "solana", list: "sol-customers" }),
+    ...solanaDeposits({ network: "solana", list: "sol-customers", own: [] }),
   ],
   apply: async ({ em, event }) => {
     const { id, chain, asset, to, amount } = event.payload.payment

@@ -2,7 +2,7 @@
 import { Schema } from "effect"
 import type { Inspection, MonitorDraft, Preset, PresetParameter } from "../../core/plugin/index.ts"
 import { ListReference } from "../../core/plugin/index.ts"
-import { type DepositChain, depositRules, type Deposits, narrowingProblems } from "./deposits.ts"
+import { type DepositChain, depositRules, type Deposits, missingOwnProblems, narrowingProblems } from "./deposits.ts"
 import { draftsFrom, type Values } from "./preset-values.ts"
 
 const PAYMENTS: PresetParameter = {
@@ -41,7 +41,8 @@ const OF_ACCOUNTS: ReadonlyArray<PresetParameter> = [
   },
   {
     name: "own",
-    description: "with payments=true, the IDs of lists of your own wallets; transfers from them are not deposits",
+    description:
+      "with payments=true, the IDs of lists of your own wallets, or [] if there are none; transfers from them are not deposits. It is required unless coin=false",
     type: "text",
   },
   { name: "coin", description: "with payments=true, set it to false to ignore the native token", type: "text" },
@@ -64,7 +65,7 @@ const flagOf = (values: Values, name: string, otherwise: boolean): boolean => {
 const readDeposits = (values: Values, tokens: ReadonlyArray<string>): Deposits => {
   const list = values.list("list") ?? ""
   const coin = flagOf(values, "coin", true)
-  const own = values.text("own")?.split(/[\s,]+/) ?? []
+  const own = values.text("own") === "[]" ? [] : (values.text("own")?.split(/[\s,]+/) ?? [])
   if (list === "")
     values.problems.push({ path: "list", message: "is missing: payments needs the id of a list of deposit addresses" })
   if (!own.every((id) => Schema.is(ListReference)({ list: id })))
@@ -97,6 +98,7 @@ const paymentDrafts = <Facts>(
   const tokens = [subject, ...Object.values(inspected)].filter(chain.isToken).map(({ address }) => address)
   const deposits = readDeposits(values, tokens)
   values.problems.push(...narrowingProblems(chain, deposits))
+  if (values.text("own") === undefined) values.problems.push(...missingOwnProblems(chain, deposits, "set own='[]'"))
   const caution = `${subject.address} is taken for a deposit address, and is watched only if the list ${deposits.list} holds it`
   return depositRules(chain, deposits).map(({ part, ...rule }) => ({
     ...rule,

@@ -31,6 +31,8 @@ export interface AccountDepositOptions<
   /**
    * The ids of the lists of your other wallets, such as the one that sends gas. What they pay is no deposit. Nor is what
    * one deposit address pays to another. A list that you add here counts from the next block that the network reads.
+   *
+   * It is required unless `coin` is false, or the gas for each sweep would be credited. It may be empty.
    */
   readonly own?: ReadonlyArray<string>
   /** Whether to credit the chain's own coin. The default is true. */
@@ -60,6 +62,8 @@ export interface DepositChain {
   readonly tokenFormat: AddressFormat | null
   /** The values of `include` that all its monitors of deposits take. */
   readonly includes: ReadonlyArray<string>
+  /** The senders of the coin that a service may not think of as its own. It is null if the chain has no senders. */
+  readonly overlookedSenders: string | null
   readonly rulesOf: (deposits: Deposits) => ReadonlyArray<DepositRule>
 }
 
@@ -83,6 +87,24 @@ export function* narrowingProblems({ includes }: DepositChain, { predicate, incl
   const unknown = include.find((name) => !includes.includes(name))
   if (unknown !== undefined)
     yield { path: "include", message: `has "${oneLine(unknown, 60)}"; expected any of ${includes.join(", ")}` }
+}
+
+/**
+ * The problem of deposits that leave out `own`, if they need it.
+ *
+ * @param none how the user says that there are no such wallets
+ */
+export const missingOwnProblems = (
+  { overlookedSenders }: DepositChain,
+  { coin }: Deposits,
+  none: string,
+): ReadonlyArray<Problem> => {
+  if (overlookedSenders === null || !coin) return []
+  const message =
+    "is missing. Name the lists of your own wallets, or the gas that you send for a sweep is credited as a deposit. " +
+    `Also consider ${overlookedSenders}. A withdrawal from those wallets to another customer's deposit address is then not credited, so book it yourself. ` +
+    `If none of your wallets ever pays a deposit address, ${none}`
+  return [{ path: "own", message }]
 }
 
 /**
@@ -166,6 +188,7 @@ export const depositMonitors = <Selector>(
   const { network, ...given } = Result.getOrThrowWith(decodeConfig(Options, options), invalid)
   const deposits = { tokens: [], own: [], coin: true, include: [], ...given }
   const problems = [...problemsOf(chain, network, deposits), ...narrowingProblems(chain, deposits)]
+  if (given.own === undefined) problems.push(...missingOwnProblems(chain, deposits, "pass own: []"))
   if (problems.length > 0) throw invalid(problems)
   const [first, ...others] = depositRules(chain, deposits).map(({ id, selector, predicate }) =>
     typedMonitor(typing, selector.kind, { id: `${network}-${id}`, network, predicate, ...selector }),

@@ -26,7 +26,7 @@ const query = async (...statement) => {
   if (++writes === 5 && process.env.DIES) process.kill(process.pid, "SIGKILL")
 }
 const deposits = evmDeposits({ network: "net", list: "customers", tokens: ["${addressOf(1)}"], coin: false })
-const config = { chain_id: 1, url: process.env.RPC_URL, confirmations: 0, start: 1, poll_interval_ms: 50 }
+const config = { chain_id: 31337, url: process.env.RPC_URL, confirmations: 0, start: 1, poll_interval_ms: 50 }
 const runtime = await Blockwatcher.start({
   storage: layerSqlite({ path: "runtime.db" }),
   plugins: [evmRpc],
@@ -39,7 +39,7 @@ const paying = (amount: number) => (block: number) => [transfer(1, 2, 3, amount 
 
 it.live("the example's action for pg holds each payment once through a kill, a fork and the fork's return", () =>
   Effect.gen(function* () {
-    const chain = new SimulatedChain().mine(8, paying(100))
+    const chain = new SimulatedChain({ chainId: 31337 }).mine(8, paying(100))
     const env = { RPC_URL: (yield* simulatedNode(chain)).url, DATABASE_URL: yield* newDatabase }
     const cwd = yield* temporaryFolder
     const recipe = exampleText("pg-deposits.js").replace('"blockwatcher"', `"${ROOT}/core/index.ts"`)

@@ -76,6 +76,7 @@ describe("the receiver of the webhook ledger example", () => {
                 id: "ledger",
                 module: "webhook",
                 buffer: "DURABLE",
+                confirmations: 0,
                 config: { url: proxy.url, signing_secrets: [`file:${folder}/secret`] },
                 ...policies,
               },

@@ -116,19 +116,25 @@ export const declaredDeposits = () => {
   const listed = { network: "main", list: "customers" }
   Action.whileStanding({
     name: "credit",
-    on: [...evmDeposits({ ...listed, tokens: [text] }), ...bitcoinDeposits(listed), ...solanaDeposits(listed)],
+    on: [
+      ...evmDeposits({ ...listed, tokens: [text], own: [] }),
+      ...bitcoinDeposits(listed),
+      ...solanaDeposits({ ...listed, own: [] }),
+    ],
     apply: ({ event: match }) => void expectTypeOf(match.payload.payment).toEqualTypeOf<Payment>(),
     revert: ({ event: match }) => void expectTypeOf(match.payload.block.number).toEqualTypeOf<number>(),
   })
   expectTypeOf(payload(bitcoinOutput({ ...base, include: ["payment"] })).payment).toEqualTypeOf<Payment | null>()
-  const [withSender] = evmDeposits({ ...listed, predicate: "true", include: ["transaction"] })
+  const [withSender] = evmDeposits({ ...listed, predicate: "true", include: ["transaction"], own: [] })
   expectTypeOf(payload(withSender).transaction!.from).toEqualTypeOf<Hex | null>()
-  expectTypeOf(payload(solanaDeposits({ ...listed, include: ["signers"] })[0]).transaction.signers[0]!).toBeString()
+  expectTypeOf(
+    payload(solanaDeposits({ ...listed, include: ["signers"], own: [] })[0]).transaction.signers[0]!,
+  ).toBeString()
   expectTypeOf(payload(bitcoinDeposits({ ...listed, include: ["op_return"] })[0]).transaction).toHaveProperty(
     "op_return",
   )
   // @ts-expect-error only Solana has signers
-  evmDeposits({ ...listed, include: ["signers"] })
+  evmDeposits({ ...listed, include: ["signers"], own: [] })
   // @ts-expect-error an output has no sender
   bitcoinDeposits({ ...listed, own: ["wallets"] })
 }

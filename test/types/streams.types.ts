@@ -45,7 +45,7 @@ export const generic = <A>(monitor: TypedMonitor<A>): AsyncIterable<FeedEvent<A>
   runtime.feed.stream(monitor, { from })
 
 export const idsThatAreNotLiteral = async () => {
-  for await (const item of runtime.feed.stream(evmDeposits({ network, list: "customers" }), { from }))
+  for await (const item of runtime.feed.stream(evmDeposits({ network, list: "customers", own: [] }), { from }))
     expectTypeOf(item.event.payment.amount).toEqualTypeOf<bigint>()
   for await (const item of runtime.feed.stream([evmEvent({ id: text, network, event: "event A(bool a)" })], { from }))
     expectTypeOf(item.monitor).toEqualTypeOf<string>()

@@ -65,6 +65,7 @@ const MEANINGS: Readonly<Record<string, string>> = {
   retractions_given_up: "a receiver lacks retractions that are not resent automatically",
   incidents_left_open: "a sink cannot close incidents that it has opened",
   incidents_of_deleted_sink: "a deleted sink has left incidents open",
+  ledger_unsafe: "a ledger gets payments too early, behind a gate, or in a broker's digests",
   matches_repeated: "two monitors report the same payments, which a ledger could credit twice",
   backfill_failed: "a backfill has failed",
   route_warning: "a route probably has a mistake",

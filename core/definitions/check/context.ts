@@ -14,6 +14,10 @@ export interface CheckContext {
   readonly isSeed: boolean
   /** Whether a watch has generated the definitions. */
   readonly isDerived?: boolean
+  /** Whether the definitions are only tried on past blocks, so that no ledger gets their matches. */
+  readonly isTrial?: boolean
+  /** At a program's start: whether its earlier release has run an action on a monitor without confirmations of its own. */
+  readonly wasUnconfirmed?: (action: string, monitor: string) => boolean
   /** Stored monitors that are deleted with the set, and so need not fit it. */
   readonly deletedMonitors: ReadonlySet<string>
 }

@@ -10,6 +10,8 @@
  * 3. The secrets that the monitors' extensions need.
  * 4. Lists, together with the monitors that use them.
  * 5. The stored monitors of each network in the set, which must still fit it. One that does not is a problem of the network.
+ * 6. Payment monitors on networks that can skip payments (payment-networks.ts).
+ * 7. The flaws of ledgers that the set would introduce (ledgers.ts).
  *
  * For example, a set has a webhook without a URL and 20 monitors that send to it. Only the sink is refused: it still counts
  * as a future sink, so that one mistake does not give 21 problems. If one of the monitors also has an invalid predicate,
@@ -19,7 +21,13 @@ import { Clock, Effect, Result } from "effect"
 import { forEachYielding } from "../../base/for-each-yielding.ts"
 import type { Notice } from "../../model/notice.ts"
 import { firstProblems, type Problem } from "../../model/problem.ts"
-import type { NetworkDefinition, Plural, ResourceKind, SinkDefinition } from "../../model/resource.ts"
+import {
+  type NetworkDefinition,
+  type Plural,
+  pluralOf,
+  type ResourceKind,
+  type SinkDefinition,
+} from "../../model/resource.ts"
 import type { RouteDefinition, SilenceDefinition } from "../../model/routing.ts"
 import type { Derivation } from "../../model/watch.ts"
 import type { Egress } from "../../plugin/egress.ts"
@@ -35,6 +43,7 @@ import { extensionsOfMonitor, missingSecrets } from "../compile/extensions.ts"
 import type { SinkRegistry } from "../sinks/sink-registry.ts"
 import { checkWatches } from "../watches/check.ts"
 import { type CheckContext, type Checked, fieldOf, type FutureNetworks } from "./context.ts"
+import { newLedgerFlaws } from "./ledgers.ts"
 import { checkLists } from "./lists.ts"
 import { checkMonitor, recompileMonitors } from "./monitors.ts"
 import { checkNetwork, checkSink } from "./networks-and-sinks.ts"
@@ -136,7 +145,7 @@ class Refusals {
 export const checkDefinitions = Effect.fnUntraced(function* (
   current: CurrentDefinitions,
   given: DefinitionSet,
-  { isSeed, isDerived = false }: Pick<CheckContext, "isSeed" | "isDerived"> = { isSeed: false },
+  origin: Pick<CheckContext, "isSeed" | "isDerived" | "isTrial" | "wasUnconfirmed"> = { isSeed: false },
 ): Effect.fn.Return<
   Result.Result<CheckedSet, ReadonlyArray<DefinitionProblems>>,
   StorageError,
@@ -146,7 +155,7 @@ export const checkDefinitions = Effect.fnUntraced(function* (
   const set = { networks: [], monitors: [], sinks: [], lists: [], ...given }
   const { deletedMonitors = new Set<string>(), deletedWatches = new Set<string>() } = given
   const plugins = yield* Plugins
-  const context: CheckContext = { catalog, sinks: sinkRegistry, plugins, isSeed, isDerived, deletedMonitors }
+  const context: CheckContext = { catalog, sinks: sinkRegistry, plugins, deletedMonitors, ...origin }
   const refusals = new Refusals()
 
   // 1. Networks and sinks.
@@ -170,7 +179,7 @@ export const checkDefinitions = Effect.fnUntraced(function* (
   const routes = refusals.keepPassed("route", routeResults)
 
   const silenceResults = yield* checkEach(set.silences ?? [], (input) =>
-    checkSilence(input, futureSinks, { now, isSeed }),
+    checkSilence(input, futureSinks, { now, isSeed: origin.isSeed }),
   )
   const silences = refusals.keepPassed("silence", silenceResults)
 
@@ -214,6 +223,14 @@ export const checkDefinitions = Effect.fnUntraced(function* (
     if (Result.isFailure(checked)) continue
     const problems = paymentNetworkProblems(context, checked.success.definition, editedMonitors)
     if (problems.length > 0) refusals.merge("network", index, problems)
+  }
+
+  // 7. Ledgers. A refused network or sink would give them flaws that the set does not have.
+  if (refusals.all.length === 0 && origin.isTrial !== true) {
+    for (const { kind, id, problem } of newLedgerFlaws(context, { networks, sinks, monitors, routes }, isInSet)) {
+      const index = given[pluralOf(kind)]!.findIndex((input) => fieldOf(input, "id") === id)
+      refusals.merge(kind, index, [problem])
+    }
   }
 
   if (refusals.all.length > 0)

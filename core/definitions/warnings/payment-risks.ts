@@ -96,6 +96,8 @@ const amountRisks = (sharing: ReadonlyArray<PaymentMonitor>): ReadonlyArray<Paym
 const unconfirmedRecipients = ({ catalog, plugins }: Surroundings, monitor: PaymentMonitor): ReadonlyArray<string> => {
   const { id, network, sinks, scope } = monitor
   if (scope?.isPublicChain !== true || scope.readsOnlyFinalized || networkWaitOrNull(plugins, network) !== 0) return []
+  // That is refused, or else a fault.
+  if (scope.needsLedgerWait === true) return []
   const reachesActions = sinks.some((sink) => sink.id === OUTBOX_SINK)
   const actions = reachesActions ? actionsOf(catalog, id) : []
   // The actions are in another process, which knows whether they wait.

@@ -26,6 +26,7 @@ import { confirmationsWarnings } from "./confirmations.ts"
 import { isCountedOnce } from "./counted-once.ts"
 import { isUnrouted, ruleWarnings, silenceWarnings, unroutedWarning } from "./rules.ts"
 import { unevenDepthWarnings } from "./uneven-depths.ts"
+import { storedLedgerFlaws } from "./unsafe-ledgers.ts"
 
 /** What a definition is judged against. */
 export interface Surroundings {
@@ -153,6 +154,12 @@ export const mistakesOf = (around: Surroundings, entry: MonitorEntry, now: numbe
   const repeated = around.catalog.overlaps.problemOf(entry)
   return [
     ...(repeated === null ? [] : [{ code: "matches_repeated" as const, subject: "", text: repeated, since: null }]),
+    ...storedLedgerFlaws(around, entry).map(({ key, text: flaw }) => ({
+      code: "ledger_unsafe" as const,
+      subject: key,
+      text: flaw,
+      since: null,
+    })),
     ...ofFindings("warning", findingsOf(entry)?.at("warning") ?? []),
     ...mistakesInMessage(entry.stored.definition, now),
     ...(text === null ? [] : [{ code: "monitor_warning" as const, subject: "definition", text, since: null }]),
@@ -162,6 +169,7 @@ export const mistakesOf = (around: Surroundings, entry: MonitorEntry, now: numbe
 export const warningsOf = (around: Surroundings, entry: MonitorEntry, now: number) => {
   const mistakes = joined([
     around.catalog.overlaps.problemOf(entry),
+    ...storedLedgerFlaws(around, entry).map(({ text }) => text),
     ...(findingsOf(entry)?.problems("warning") ?? []),
     ...mistakesInMessage(entry.stored.definition, now).map(({ text }) => text),
     ...mistakesInDefinition(around, entry),

@@ -329,6 +329,8 @@ export interface PaymentScope {
   readonly isPublicChain: boolean
   /** Set if the network always waits for finality, although its plugin has no `networkWait`. */
   readonly readsOnlyFinalized: boolean
+  /** Set if the network's wait may be too short for money, so that each ledger must state its own. */
+  readonly needsLedgerWait?: boolean
   /** The key of the network's config that lets it skip blocks, if one is set. A new payment monitor is then refused. */
   readonly skippedBy?: string | undefined
 }

@@ -18,6 +18,21 @@ import { reachingMonitorsOf } from "./other-programs.ts"
 const previousRelease = (directory: Directory, names: ReadonlyArray<string>): AnnouncedAction | undefined =>
   directory.predecessors.flatMap(({ actions }) => actions).find(({ name }) => names.includes(name))
 
+/**
+ * Tells whether an action has had a monitor before this start, without confirmations of its own. A refused start is announced
+ * too, so only an action's completed starts count, and any earlier wait of its own.
+ */
+export const wasUnconfirmed =
+  (directory: Directory | undefined) =>
+  (action: string, monitor: string): boolean => {
+    // Releases before 0.10.0 announced nothing.
+    if (directory === undefined || directory.predecessors.length === 0) return true
+    const earlier = directory.earlier.find((one) => one.action === action)
+    if (!earlier?.familiar.includes(monitor)) return false
+    const announced = directory.predecessors.flatMap(({ actions }) => actions)
+    return announced.every(({ name, confirmations = 0 }) => !earlier.names.includes(name) || confirmations === 0)
+  }
+
 /** Counts the matches of a network that wait for an action under any of its names. The warning also does without it. */
 const countWaiting = Effect.fnUntraced(function* (network: string, names: ReadonlyArray<string>) {
   const storage = yield* Storage

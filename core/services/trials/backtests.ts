@@ -120,7 +120,7 @@ export const makeBacktests = Effect.fnUntraced(function* () {
     }
     // Nothing is sent, so its sinks need not exist.
     const input = Predicate.isObject(monitor) ? { ...monitor, sinks: [] } : monitor
-    const checked = yield* checkDefinitions(engine, { monitors: [input] })
+    const checked = yield* checkDefinitions(engine, { monitors: [input] }, { isSeed: false, isTrial: true })
     if (Result.isSuccess(checked)) return checked.success.monitors[0]!.stored.definition
     const id = Predicate.hasProperty(input, "id") ? input.id : undefined
     const resource = typeof id === "string" ? `monitor "${id}"` : "the monitor"

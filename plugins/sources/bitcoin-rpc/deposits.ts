@@ -5,6 +5,7 @@ import { Included } from "./selector.ts"
 export const BITCOIN_DEPOSITS: DepositChain = {
   tokenFormat: null,
   includes: Included.literals,
+  overlookedSenders: null,
   rulesOf: ({ list }) => [
     { part: "coin", selector: { kind: "output", to: { list }, include: ["payment"] }, predicate: "has(payment)" },
   ],

@@ -21,6 +21,7 @@ const isDeposit = (deposits: Deposits): string => {
 export const SOLANA_DEPOSITS: DepositChain = {
   tokenFormat: solanaAddress,
   includes: Included.literals,
+  overlookedSenders: "the wallets that pay fees or rent for you, or that hold your wrapped SOL",
   rulesOf: (deposits) => {
     const { list, tokens, coin } = deposits
     const rule = (part: DepositRule["part"], selector: JsonObject & { readonly kind: string }): DepositRule => ({

@@ -19,6 +19,7 @@ const deposits = evmEvent({ ...TRANSFERS, id: "deposits", include: ["payment"] }
 
 const refund = Action.whileStanding({
   on: deposits,
+  confirmations: 0,
   apply: async ({ emit, event }) => {
     await emit(Noted, { text: "keyed" }, { key: event.payload.payment!.id })
     await emit(Noted, { text: "plain" })

@@ -83,7 +83,10 @@ describe.each(["SQLite", "PostgreSQL"])("on %s,", (kind) => {
     const on = evmEvent({ ...TRANSFERS, id: "deposits", args: { to: ALICE }, include: ["payment"] })
     for (const failing of [broken, paying(() => Promise.reject(new Error("it is broken")), "renamed")]) {
       const apply = vi.fn(async () => {})
-      await using app = await test(failing, Action.whileStanding({ on, apply, revert: async () => {} }))
+      await using app = await test(
+        failing,
+        Action.whileStanding({ on, confirmations: 0, apply, revert: async () => {} }),
+      )
       await app.chain.emit(on, { args: { value: 5n }, transaction: { hash: `0x${"12".repeat(32)}` } })
       expect(apply).toHaveBeenCalledOnce()
       expect((await app.faults()).filter(({ cause }) => cause.startsWith("action_"))).toEqual([])

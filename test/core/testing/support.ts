@@ -31,6 +31,7 @@ export const holder = <A>(on: TypedMonitor<A>, policies: object = {}) => {
   const sink = functionSink({
     id: `${on.id}-holder`,
     on,
+    confirmations: 0,
     ...policies,
     deliver: async (event) => {
       if (event.type === "retracted") held.delete(event.match_id)

@@ -189,7 +189,7 @@ it.live("both ledgers equal Solana, also after a rewind, when a second monitor w
     }
     const paid = (...amounts: ReadonlyArray<number>) => amounts.map((amount): Paid => [to, mint.address, amount])
     const deploy = yield* startLedgers("solana-rpc", (yield* solanaNode(ledger)).config, { customers: to })
-    const on = solanaDeposits({ network: "net", list: "customers", tokens: [mint.address] })
+    const on = solanaDeposits({ network: "net", list: "customers", tokens: [mint.address], own: [] })
     const first = pay(1n)
     const before = yield* deploy({ starts, on })
     yield* Effect.andThen(before.assertCredited(first, paid(1)), before.close)

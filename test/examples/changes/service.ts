@@ -61,13 +61,22 @@ export const startLedgers = Effect.fnUntraced(function* (
   return Effect.fnUntraced(function* ({ starts, on, name = "credit", database = "first", prune = true }: Deployment) {
     const { runtime, resources, storage, close } = yield* startProcess(`${folder}/${database}.db`, {
       plugins: [evmRpc, bitcoinRpc, solanaRpc, webhook],
-      actions: [{ ...credit, name, formerly: name === "credit" ? undefined : ["credit"], on: on.map(matchesOf) }],
+      actions: [
+        {
+          ...credit,
+          // As with `confirmations: 0`, which a chain that is not local demands.
+          omitsConfirmations: false,
+          name,
+          formerly: name === "credit" ? undefined : ["credit"],
+          on: on.map(matchesOf),
+        },
+      ],
       eventStore: EventStore.layer(orm).pipe(Layer.orDie),
       prune,
       resources: {
         networks: Object.entries(starts).map(([id, start]) => ({ id, module, config: { ...config, start } })),
         lists: Object.entries(lists).map(([id, address]) => ({ id, values: [address] })),
-        sinks: [{ id: "ledger", module: "webhook", buffer: "DURABLE", config: sink }],
+        sinks: [{ id: "ledger", module: "webhook", buffer: "DURABLE", confirmations: 0, config: sink }],
         routes: [{ id: "all", match: {}, sinks: ["ledger"] }],
       },
     })

@@ -24,21 +24,21 @@ it.live("the preset deposits writes with payments the monitors that a program de
     for (const [address, values, declared] of [
       [token, { assets: vault, own: "hot, evm" }, evmDeposits({ ...evm, tokens: [vault, token], own: ["hot"] })],
       [token, { coin: "false" }, evmDeposits({ ...evm, tokens: [token], coin: false })],
-      [ACCOUNT, {}, evmDeposits(evm)],
+      [ACCOUNT, { own: "[]" }, evmDeposits({ ...evm, own: [] })],
       [BITCOIN_ADDRESS, {}, bitcoinDeposits({ network: "bitcoin", list: "bitcoin" })],
       [
         ACCOUNT,
-        { predicate, include: "transaction, gas" },
-        evmDeposits({ ...evm, predicate, include: ["gas", "transaction"] }),
+        { predicate, include: "transaction, gas", own: "[]" },
+        evmDeposits({ ...evm, predicate, include: ["gas", "transaction"], own: [] }),
       ],
       [
         BITCOIN_ADDRESS,
         { predicate, include: "op_return" },
         bitcoinDeposits({ network: "bitcoin", list: "bitcoin", predicate, include: ["op_return"] }),
       ],
-      [SOLANA_ADDRESS, { predicate }, solanaDeposits({ ...solana, predicate })],
+      [SOLANA_ADDRESS, { predicate, own: "[]" }, solanaDeposits({ ...solana, predicate, own: [] })],
       [mint, { own: "hot" }, solanaDeposits({ ...solana, tokens: [mint], own: ["hot"] })],
-      [SOLANA_ADDRESS, { assets: mint }, solanaDeposits({ ...solana, tokens: [mint] })],
+      [SOLANA_ADDRESS, { assets: mint, own: "[]" }, solanaDeposits({ ...solana, tokens: [mint], own: [] })],
     ] as const) {
       const generated = yield* generate(declared[0].network, address, values)
       assert.deepStrictEqual<unknown>(
@@ -54,6 +54,8 @@ it.live("the preset deposits writes with payments the monitors that a program de
     }
     for (const [values, message] of [
       [{ list: "" }, "list: is missing"],
+      [{}, "own: is missing"],
+      [{ own: "" }, "own: is missing"],
       [{ payments: "" }, "payments: is required with list"],
       [{ payments: "yes" }, "is neither true nor false"],
       [{ payments: "", own: "hot" }, "needs payments=true"],

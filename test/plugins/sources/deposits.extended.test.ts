@@ -27,6 +27,7 @@ const start = async (
   const credit = Action.whileStanding({
     name: "credit",
     on,
+    confirmations: 0,
     apply: ({ event }) => void ledger.set(event.payload.payment.id, event.payload.payment),
     revert: ({ event }) => void ledger.delete(event.payload.payment.id),
   })
@@ -74,7 +75,7 @@ describe("declared deposits", () => {
   })
 
   it("credit what a wallet has received on Solana, with wrapped SOL as the coin", async () => {
-    const on = solanaDeposits({ ...listed, tokens: [USDC] })
+    const on = solanaDeposits({ ...listed, tokens: [USDC], own: [] })
     await using app = await start(on, "solana-rpc", { chain: "devnet" }, { customers: [WALLET] })
     await app.chain.emit(on[0], { value: 9n, received: 1n })
     await app.chain.emit(on[1]!, { mint: USDC, value: 2n })
@@ -90,7 +91,11 @@ describe("declared deposits", () => {
 
   it("keep their ids when tokens and own lists change, and stay the same when those are reordered", () => {
     const more = evmDeposits({ ...listed, tokens: [USD, EUR], own: ["hot", "gas"] })
-    for (const monitors of [more, evmDeposits({ ...listed, tokens: [USD] }), solanaDeposits(listed)])
+    for (const monitors of [
+      more,
+      evmDeposits({ ...listed, tokens: [USD], own: [] }),
+      solanaDeposits({ ...listed, own: [] }),
+    ])
       assert.deepStrictEqual(
         monitors.map(({ id }) => id),
         ["main-customers-coin", "main-customers-tokens"],
@@ -127,8 +132,14 @@ describe("declared deposits", () => {
     const predicate = "payment.amount > 9"
     for (const [plain, more, include] of [
       [
-        evmDeposits({ ...listed, tokens: [USD] }),
-        evmDeposits({ ...listed, tokens: [USD], predicate, include: ["transaction", "payment", "gas", "gas"] }),
+        evmDeposits({ ...listed, tokens: [USD], own: [] }),
+        evmDeposits({
+          ...listed,
+          tokens: [USD],
+          predicate,
+          include: ["transaction", "payment", "gas", "gas"],
+          own: [],
+        }),
         ["payment", "gas", "transaction"],
       ],
       [
@@ -137,8 +148,8 @@ describe("declared deposits", () => {
         ["payment", "op_return"],
       ],
       [
-        solanaDeposits(listed),
-        solanaDeposits({ ...listed, predicate, include: ["signers"] }),
+        solanaDeposits({ ...listed, own: [] }),
+        solanaDeposits({ ...listed, predicate, include: ["signers"], own: [] }),
         ["changes", "payment", "signers"],
       ],
     ] as const)
@@ -151,7 +162,7 @@ describe("declared deposits", () => {
         })),
       )
     assert.strictEqual(
-      JSON.stringify(evmDeposits({ ...listed, include: [] })),
+      JSON.stringify(evmDeposits({ ...listed, include: [], own: [] })),
       `[{"id":"main-customers-coin","network":"main","predicate":"has(payment) && !(has(payment.from) && (payment.from in list('customers')))","selector":{"kind":"native_transfer","depth":"any","to":{"list":"customers"},"include":["payment"]}}]`,
     )
   })
@@ -159,6 +170,8 @@ describe("declared deposits", () => {
   it.each<readonly [RegExp, (options: typeof listed) => unknown, object]>([
     [/token: is not a known key; did you mean "tokens"/, evmDeposits, { token: [USD] }],
     [/tokens.1: must be a string/, evmDeposits, { tokens: [USD, undefined] }],
+    [/own: is missing.*gas.*WETH.*EntryPoint.*withdrawal.*own: \[]/, evmDeposits, {}],
+    [/own: is missing/, solanaDeposits, { tokens: [USDC] }],
     [/own: must be a list/, evmDeposits, { own: undefined }],
     [/own.0: must be 1 to 128 letters/, evmDeposits, { own: ["hot') || ('"] }],
     [/predicate: line 1, column 6: the syntax is wrong/, evmDeposits, { predicate: "false) || (true" }],

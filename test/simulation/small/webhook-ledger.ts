@@ -130,7 +130,7 @@ export const startWebhookLedger = Effect.fnUntraced(function* (scene: Scene) {
         config,
         resets: true,
         ...policies,
-        ...(confirmations > 0 && { confirmations }),
+        confirmations,
       },
     }),
     steps: (server) => ({

@@ -10,6 +10,8 @@ export const DEPOSIT_INCLUDES = ["transaction", "gas", "token", "payment"] as co
 export const EVM_DEPOSITS: DepositChain = {
   tokenFormat: evmAddress,
   includes: DEPOSIT_INCLUDES,
+  overlookedSenders:
+    "the chain's wrapped coin, such as WETH, which pays an address that unwraps, and the ERC-4337 EntryPoint, which returns prepaid gas",
   rulesOf: (deposits) => {
     const { list, tokens, coin } = deposits
     const rule = (part: DepositRule["part"], selector: JsonObject & { readonly kind: string }): DepositRule => ({

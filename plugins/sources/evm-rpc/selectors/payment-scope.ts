@@ -46,9 +46,22 @@ const acceptedBy = (selector: Selector): Accepted | undefined => {
   return acceptedByEvents(selector, parsed.events)
 }
 
-export const paymentScopeOf = (selector: Selector, { chain_id, head_first }: Config): PaymentScope | undefined => {
+/** Twelve blocks are minutes on Ethereum, but 2.4 seconds on Base, so no number of blocks is safe on every chain. */
+const needsLedgerWait = ({ chain_id, confirmations }: Config): boolean =>
+  typeof confirmations === "number" && !LOCAL_CHAINS.has(chain_id) && !(chain_id === 1 && confirmations >= 12)
+
+export const paymentScopeOf = (selector: Selector, config: Config): PaymentScope | undefined => {
+  const { chain_id, head_first } = config
   const accepted = acceptedBy(selector)
   const isPublicChain = knownChain(chain_id) !== undefined && !LOCAL_CHAINS.has(chain_id)
   const skippedBy = head_first === true ? "head_first" : undefined
-  return accepted && { ...accepted, isPublicChain, readsOnlyFinalized: false, skippedBy }
+  return (
+    accepted && {
+      ...accepted,
+      isPublicChain,
+      readsOnlyFinalized: false,
+      needsLedgerWait: needsLedgerWait(config),
+      skippedBy,
+    }
+  )
 }

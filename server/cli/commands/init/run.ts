@@ -128,9 +128,10 @@ const sinkFiles = (definition: { readonly id: string; readonly module: string })
 
 const depositSteps = (directory: string, flags: string) => [
   ["  list deposit addresses", `one on each line of ${join(directory, "lists", "LIST.txt")}`],
+  ["  list your own wallets", `one on each line of ${join(directory, "lists", "wallets.txt")}`],
   [
     "  watch their payments",
-    `npx blockwatcher add ADDRESS --preset deposits --set payments=true --set list=LIST ${flags}`,
+    `npx blockwatcher add ADDRESS --preset deposits --set payments=true --set list=LIST --set own=wallets ${flags}`,
   ],
 ]
 

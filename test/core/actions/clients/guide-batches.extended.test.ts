@@ -40,7 +40,7 @@ const balancesWith = async (example: string, database: string) => {
   const scope = { Action, evmDeposits, TOKEN, client: fromPg(pool, { isolation: "read committed" }) }
   const credit = compileFunction(`${example}\nreturn credit`, Object.keys(scope))(...Object.values(scope))
   const resources = {
-    networks: [{ id: "eth", module: "evm-rpc", config: { chain_id: 1, urls: ["env:RPC_URL"], confirmations: 0 } }],
+    networks: [{ id: "eth", module: "evm-rpc", config: { chain_id: 31337, urls: ["env:RPC_URL"], confirmations: 0 } }],
     lists: [{ id: "customers", values: [ALICE] }],
   }
   await using app = await startTest(

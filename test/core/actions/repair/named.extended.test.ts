@@ -220,7 +220,7 @@ it.live("on Solana, it reverts a payment of a slot that the chain has skipped", 
     for (const ledger of [before, after]) payAlice(ledger, 1)
     let head = payAlice(before, 2)
     const { deploy } = yield* makeService("solana-rpc", {}, [alice], () => head)
-    const on = solanaDeposits({ network: "net", list: "customers" })
+    const on = solanaDeposits({ network: "net", list: "customers", own: [] })
     yield* (yield* deploy({ on, config: { url: (yield* solanaNode(before)).url, start: 1 } })).close
     after.skip(1)
     head = after.mine()

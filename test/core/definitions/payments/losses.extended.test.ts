@@ -114,7 +114,7 @@ describe("a payment monitor that loses a token", () => {
       const path = yield* databaseFile
       const deploy = (monitors: ReadonlyArray<any>) =>
         Effect.scoped(start({ path, prune: true, resources: { ...sound, monitors } }))
-      const [coin, tokens] = evmDeposits({ network: "eth", list: "customers", tokens: [USDC] })
+      const [coin, tokens] = evmDeposits({ network: "eth", list: "customers", tokens: [USDC], own: [] })
       yield* deploy([coin, tokens])
       yield* deploy([coin, { ...tokens, id: "renamed" }])
       assert.isEmpty(logged(TOKEN_LOST))

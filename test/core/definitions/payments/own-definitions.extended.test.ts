@@ -68,17 +68,17 @@ it.live(
 
 // The preset `deposits` is the only one that includes `payment`, and writes the same monitors as these functions.
 it.live(
-  "the monitors of deposits have no risk on the networks and with the sink that `init --for alerts` writes",
+  "the monitors of deposits have no risk with the sink that `init` writes",
   scenario(function* ({ start, eth, btc, solana, logged }) {
     const resources = {
-      networks: [eth({ confirmations: 0 }), btc({ confirmations: 0 }), solana],
+      networks: [eth(), btc({ confirmations: 0 }), solana],
       sinks: [{ id: "log", module: "log", buffer: "DURABLE", config: {} }],
       routes: [{ id: "all", match: {}, sinks: ["log"] }],
       lists: emptyLists("eth", "btc", "solana"),
       monitors: [
-        ...evmDeposits({ network: "eth", list: "eth", tokens: [USDC, DAI] }),
+        ...evmDeposits({ network: "eth", list: "eth", tokens: [USDC, DAI], own: [] }),
         ...bitcoinDeposits({ network: "btc", list: "btc" }),
-        ...solanaDeposits({ network: "solana", list: "solana", tokens: [SOLANA_USDC] }),
+        ...solanaDeposits({ network: "solana", list: "solana", tokens: [SOLANA_USDC], own: [] }),
       ],
     }
     yield* start({ resources })

@@ -2,6 +2,7 @@ import { join } from "node:path"
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { Action } from "../../../../core/index.ts"
+import { bitcoinDeposits } from "../../../../plugins/sources/bitcoin-rpc/index.ts"
 import { evmDeposits } from "../../../../plugins/sources/evm-rpc/index.ts"
 import { solanaDeposits } from "../../../../plugins/sources/solana-rpc/index.ts"
 import { BIN, launchNode, writeFiles } from "../../../support/process.ts"
@@ -13,6 +14,8 @@ const NO_RESETS = /has no `resets`/
 const MINIMUM = /never tests payment\.asset/
 const ANY_TOKEN = /accepts every token/
 const UNCONFIRMED = /newest block/
+
+const OUTPUTS = { id: "btc", network: "btc", sinks: ["ledger"], selector: { kind: "output", include: ["payment"] } }
 
 const levelsOf = (lines: ReadonlyArray<string>) => lines.map((line) => line.split(":")[0])
 
@@ -124,8 +127,14 @@ describe("a predicate that tests payment.amount", () => {
       const resources = { ...sound, networks: [eth(), solana], lists: [customers, { id: "sol", values: [] }] }
       const notesOf = Effect.fnUntraced(function* (ethTokens: Array<string>, solanaTokens: Array<string>) {
         const monitors = [
-          ...evmDeposits({ network: "eth", list: "customers", tokens: ethTokens, predicate: inWei }),
-          ...solanaDeposits({ network: "solana", list: "sol", tokens: solanaTokens, predicate: "payment.amount > 9" }),
+          ...evmDeposits({ network: "eth", list: "customers", tokens: ethTokens, predicate: inWei, own: [] }),
+          ...solanaDeposits({
+            network: "solana",
+            list: "sol",
+            tokens: solanaTokens,
+            predicate: "payment.amount > 9",
+            own: [],
+          }),
         ]
         yield* start({ resources: { ...resources, monitors } })
         return logged(MINIMUM)
@@ -174,15 +183,16 @@ it.live(
   }),
 )
 
-describe("a network of a public chain with confirmations: 0", () => {
+describe("a network of Bitcoin with confirmations: 0", () => {
   it.live(
     "is warned of until one webhook of the payment monitor sets confirmations, even to 0",
-    scenario(function* ({ start, sound, eth, ledger, logged }) {
-      const { resources } = yield* start({ resources: sound })
-      assert.match((yield* resources.putNetwork(eth({ confirmations: 0 }))).warning!, UNCONFIRMED)
+    scenario(function* ({ start, btc, ledger, logged }) {
+      const { resources } = yield* start({ resources: { networks: [btc()], sinks: [ledger], monitors: [OUTPUTS] } })
+      assert.isEmpty(logged(UNCONFIRMED))
+      assert.match((yield* resources.putNetwork(btc({ confirmations: 0 }))).warning!, UNCONFIRMED)
       assert.deepStrictEqual(levelsOf(logged(UNCONFIRMED)), ["Warn"])
       assert.isNull((yield* resources.networks)[0]!.warning)
-      for (const confirmations of [0, "finalized", { eth: 3 }])
+      for (const confirmations of [0, 6, { btc: 3 }])
         assert.isUndefined((yield* resources.putSink({ ...ledger, confirmations })).warning)
       assert.isEmpty(logged(UNCONFIRMED))
       assert.match((yield* resources.putSink(ledger)).warning!, UNCONFIRMED)
@@ -190,7 +200,7 @@ describe("a network of a public chain with confirmations: 0", () => {
       yield* resources.putSink({ ...ledger, id: "confirmed", confirmations: 12 })
       yield* resources.putRoute({ id: "all", match: {}, sinks: ["confirmed"] })
       logged(UNCONFIRMED)
-      assert.isNull((yield* resources.updateMonitor({ id: "deposits", title: "Deposits" })).warning)
+      assert.isNull((yield* resources.updateMonitor({ id: "btc", title: "Deposits" })).warning)
       yield* resources.deleteRoute("all")
       assert.lengthOf(logged(UNCONFIRMED), 1)
     }),
@@ -198,8 +208,8 @@ describe("a network of a public chain with confirmations: 0", () => {
 
   it.live(
     "is warned of until an action sets confirmations, even to 0",
-    scenario(function* ({ start, eth, customers, logged }) {
-      const on = evmDeposits({ network: "eth", list: "customers", tokens: [USDC] })
+    scenario(function* ({ start, btc, logged }) {
+      const on = bitcoinDeposits({ network: "btc", list: "customers" })
       const warningsWith = Effect.fnUntraced(function* (keys: { readonly confirmations?: number }) {
         const credit = Action.whileStanding({
           name: "credit",
@@ -208,7 +218,8 @@ describe("a network of a public chain with confirmations: 0", () => {
           revert: () => Effect.void,
           ...keys,
         })
-        yield* start({ actions: [credit], resources: { networks: [eth({ confirmations: 0 })], lists: [customers] } })
+        const lists = [{ id: "customers", values: [] }]
+        yield* start({ actions: [credit], resources: { networks: [btc({ confirmations: 0 })], lists } })
         return logged(UNCONFIRMED)
       }, Effect.scoped)
       const warnings = yield* warningsWith({})
@@ -219,36 +230,29 @@ describe("a network of a public chain with confirmations: 0", () => {
   )
 
   it.live(
-    "is warned of on Bitcoin, but not on a local or unknown chain, for an alarm, or without a webhook",
-    scenario(function* ({ start, sound, eth, btc, ledger, logged }) {
-      const isWarned = Effect.fnUntraced(function* (network: ReturnType<typeof eth | typeof btc>, monitor: any) {
+    "is not warned of on a local chain, for an alarm, or without a webhook",
+    scenario(function* ({ start, btc, ledger, logged }) {
+      const isWarned = Effect.fnUntraced(function* (config: object, monitor: typeof OUTPUTS) {
         const sinks = [ledger, { id: "log", module: "log", config: {} }]
-        yield* start({ resources: { ...sound, networks: [network], sinks, monitors: [monitor] } })
+        yield* start({ resources: { networks: [btc({ confirmations: 0, ...config })], sinks, monitors: [monitor] } })
         return logged(UNCONFIRMED).length > 0
       }, Effect.scoped)
-      const outputs = {
-        id: "btc",
-        network: "btc",
-        sinks: ["ledger"],
-        selector: { kind: "output", include: ["payment"] },
-      }
-      assert.isTrue(yield* isWarned(btc({ confirmations: 0 }), outputs))
-      assert.isFalse(yield* isWarned(btc(), outputs))
-      assert.isFalse(yield* isWarned(btc({ chain: "bitcoin-regtest" }), outputs))
-      assert.isFalse(yield* isWarned(eth({ confirmations: 0, chain_id: 31337 }), tokenDeposits()))
-      assert.isFalse(yield* isWarned(eth({ confirmations: 0, chain_id: 987_654_321 }), tokenDeposits()))
-      assert.isFalse(yield* isWarned(eth({ confirmations: 0 }), tokenDeposits({ include: [] })))
-      assert.isFalse(yield* isWarned(eth({ confirmations: 0 }), tokenDeposits({}, { sinks: ["log"] })))
+      assert.isTrue(yield* isWarned({}, OUTPUTS))
+      assert.isFalse(yield* isWarned({ chain: "bitcoin-regtest" }, OUTPUTS))
+      assert.isFalse(yield* isWarned({}, { ...OUTPUTS, selector: { kind: "output", include: [] } }))
+      assert.isFalse(yield* isWarned({}, { ...OUTPUTS, sinks: ["log"] }))
     }),
   )
 })
 
 it.live(
   "check --strict shows all risks of the seeds, and counts those that a key can end",
-  scenario(function* ({ eth, signed, customers, folder }) {
+  scenario(function* ({ eth, btc, signed, customers, folder }) {
     const check = Effect.fnUntraced(function* (keys: object) {
       yield* writeFiles(join(folder, "seeds"), {
-        "networks/eth.json": eth({ confirmations: 0 }),
+        "networks/eth.json": eth(),
+        "networks/btc.json": btc({ confirmations: 0 }),
+        "monitors/btc.json": OUTPUTS,
         "sinks/ledger.json": { ...signed, ...keys },
         "lists/customers.json": customers,
         "monitors/deposits.json": tokenDeposits({ address: undefined }, { predicate: "payment.amount > 1000" }),

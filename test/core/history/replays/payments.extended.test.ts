@@ -226,7 +226,7 @@ describe.concurrent("a payment that is sent again", () => {
       ledger.answer = (request) => (request === "+1" && ledger.count("+1") > 1 ? 200 : 404)
       const resources = {
         networks: [{ id: "test", module: "evm-rpc", config }],
-        sinks: [{ id: "ledger", module: "webhook", config: { url: ledger.url } }],
+        sinks: [{ id: "ledger", module: "webhook", confirmations: 0, config: { url: ledger.url } }],
         monitors: [allTransfers(["ledger"], { selector })],
       }
       yield* releaseNewDatabase(yield* startRuntime({ plugins: [evmRpc, webhook], resources }))

@@ -17,22 +17,26 @@ const editNetwork = (file: string) => {
   writeFileSync(file, network.toString())
 }
 
-it.live.each(["alerts", "deposits"])("a project for %s passes check --strict with no word about payments", (purpose) =>
-  Effect.gen(function* () {
-    // The warning about `confirmations: 0` concerns only public chains, so the node claims to be Ethereum.
-    const node = yield* anvil(["--chain-id", "1"])
-    const token = yield* Effect.promise(() => new StandardContracts(node).token())
-    const cwd = yield* temporaryFolder
-    const succeed = Effect.fnUntraced(function* (command: string) {
-      const { code, text } = yield* run(cwd, ...command.split(" "))
-      assert.strictEqual(code, 0, text)
-      return text
-    })
-    yield* succeed(`init --rpc-url ${node.url} --for ${purpose} --network eth --yes`)
-    editNetwork(join(cwd, "my-seeds/networks/eth.yaml"))
-    yield* writeFiles(cwd, { "my-seeds/lists/customers.json": { id: "customers", values: [] } })
-    yield* succeed(`add ${token} --preset deposits --set payments=true --set list=customers --yes`)
-    yield* succeed(`watch ${token}`)
-    assert.notMatch(yield* succeed("check --strict"), /payment/)
-  }),
+it.live.each(["alerts", "deposits"])(
+  "a project for %s passes check --strict, and has payments only if it waits",
+  (purpose) =>
+    Effect.gen(function* () {
+      // A ledger needs no wait on a local chain, so the node claims to be Ethereum.
+      const node = yield* anvil(["--chain-id", "1"])
+      const token = yield* Effect.promise(() => new StandardContracts(node).token())
+      const cwd = yield* temporaryFolder
+      const succeed = Effect.fnUntraced(function* (command: string) {
+        const { code, text } = yield* run(cwd, ...command.split(" "))
+        assert.strictEqual(code, 0, text)
+        return text
+      })
+      yield* succeed(`init --rpc-url ${node.url} --for ${purpose} --network eth --yes`)
+      editNetwork(join(cwd, "my-seeds/networks/eth.yaml"))
+      yield* writeFiles(cwd, { "my-seeds/lists/customers.json": { id: "customers", values: [] } })
+      const add = `add ${token} --preset deposits --set payments=true --set list=customers --set own=[] --yes`
+      if (purpose === "deposits") yield* succeed(add)
+      else assert.match((yield* run(cwd, ...add.split(" "))).text, /confirmations:\s+"finalized"/)
+      yield* succeed(`watch ${token}`)
+      assert.notMatch(yield* succeed("check --strict"), /payment/)
+    }),
 )

@@ -61,7 +61,7 @@ it.live.each([true, false])("mends a ledger of Solana after a lost database and 
     const { deploy } = yield* makeService("solana-rpc", (yield* solanaNode(ledger)).config, [to], () => head)
     const monitorsOn = (id: string) =>
       payments
-        ? solanaDeposits({ network: id, list, tokens: [mint.address] })
+        ? solanaDeposits({ network: id, list, tokens: [mint.address], own: [] })
         : [solanaTokenBalance({ id: "tokens", network: id, owner: { list }, direction: "in" })]
     yield* (yield* deploy({ on: monitorsOn(network), config: { start: range.from } })).close
     pay(20n)

@@ -28,8 +28,8 @@ import {
 } from "./service.ts"
 
 const TOKENS = monitorsOf(true)
-const COINS = evmDeposits({ network: "net", list: "customers" })
-const TOKENS_AND_COINS = evmDeposits({ network: "net", list: "customers", tokens: [addressOf(TOKEN)] })
+const COINS = evmDeposits({ network: "net", list: "customers", own: [] })
+const TOKENS_AND_COINS = evmDeposits({ network: "net", list: "customers", tokens: [addressOf(TOKEN)], own: [] })
 
 /** Monitors that no longer match any credit. */
 const EDITED_TOKENS = monitorsOf(true, "net", 0x2001)

@@ -22,7 +22,7 @@ const makeLedger = Effect.gen(function* () {
   pay([20])
   chain.mine(1, [], [{ from: addressOf(PAYER), to: addressOf(ALICE), value: 300 }])
   const { url, table } = yield* deploy({
-    on: evmDeposits({ network: "net", list: "customers", tokens: [addressOf(TOKEN)] }),
+    on: evmDeposits({ network: "net", list: "customers", tokens: [addressOf(TOKEN)], own: [] }),
   })
   const rows = (yield* table)
     .map((row) => ({ ...row, asset: row.amount === "300" ? null : addressOf(TOKEN) }))

@@ -93,7 +93,7 @@ it.live("refuses what it cannot compare, and passes neither a gate, a failing pr
 
     const other = { id: "other", network: "net", selector: on[0]!.selector, sinks: ["ledger"] }
     for (const [more, reason] of [
-      [{ gate: { type: "max_once", window: "1h" } }, "has a gate"],
+      [{ gate: { type: "max_once", window: "1h" }, selector: { ...other.selector, include: [] } }, "has a gate"],
       [{ predicate: "1 / (args.value - 1) > 0" }, "a predicate failed"],
     ] as const) {
       yield* resources.putMonitor({ ...other, ...more })

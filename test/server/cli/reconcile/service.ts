@@ -133,11 +133,10 @@ export const makeService = Effect.fnUntraced(function* (
         : PostgresORM.init({ clientUrl: programDatabase, ...options })
     const orm = yield* Effect.acquireRelease(Effect.promise(openOrm), (opened) => Effect.promise(() => opened.close()))
     yield* Effect.promise(() => orm.schema.update({ safe: true }))
-    const wait = confirmations === undefined ? {} : { confirmations }
     const credit = Action.whileStanding({
       name,
       on: [on[0]!, ...on.slice(1)],
-      ...wait,
+      confirmations: confirmations ?? 0,
       ...(formerly !== undefined && { formerly }),
       retry: { maxAttempts: 1 },
       apply: async ({ em, event }) => {
@@ -151,17 +150,19 @@ export const makeService = Effect.fnUntraced(function* (
     const plain = Action.make({
       name,
       on: [on[0]!, ...on.slice(1)],
+      confirmations: 0,
       run: async ({ em, event }) => void em.create(Credit, rowOf(event.matchId, event.payload)),
     })
     const notify = Action.make({
       name: "notify",
+      confirmations: 0,
       on: [on[0]!, ...on.slice(1)],
       run: async ({ event }) => void notified.push(event.id),
     })
     const sink = functionSink({
       id: "ledger",
       on,
-      ...(confirmations !== undefined && { confirmations, buffer: "DURABLE" }),
+      ...(confirmations === undefined ? { confirmations: 0 } : { confirmations, buffer: "DURABLE" }),
       deliver: (event) => {
         if (event.type === "retracted") received.delete(event.match_id)
         if (event.type !== "match") return Effect.void

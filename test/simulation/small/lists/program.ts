@@ -85,7 +85,9 @@ export class Program {
       resources: {
         networks: [{ id: NETWORK, module: chain.plugin.name, config: { ...config, poll_interval_ms: STEP_MS / 2 } }],
         lists: LISTS.map((id) => ({ id, values: this.declared[id].map(chain.addressOf) })),
-        sinks: [{ id: "ledgers", deliver: (message: SinkEvent) => Effect.sync(() => this.#book(message)) }],
+        sinks: [
+          { id: "ledgers", confirmations: 0, deliver: (message: SinkEvent) => Effect.sync(() => this.#book(message)) },
+        ],
         monitors: LISTS.flatMap(monitorsOf),
       },
     }).pipe(

@@ -87,6 +87,7 @@ const actionsOf = ({ chain, bank, way, rejectsRepeats, constructors: Action }: S
   const credit = Action.whileStanding({
     name: "credit",
     on: deposits,
+    confirmations: 0,
     apply: async ({ em, emit, event }) => {
       const amount = amountOf(event.payload)
       onCredit()
@@ -115,6 +116,7 @@ const actionsOf = ({ chain, bank, way, rejectsRepeats, constructors: Action }: S
   const forward = Action.async({
     name: "forward",
     on: deposits,
+    confirmations: 0,
     calls: { transfer },
     run: async ({ em, calls, event }) => {
       if (event.type === "retracted") return

@@ -147,6 +147,7 @@ const actionsOf = ({ books, bankUrl, selectors }: Options) => {
   const credit = Action.whileStanding({
     name: "credit",
     on: Object.keys(selectors).map((monitor) => Match.of(monitor, Payment)),
+    confirmations: 0,
     ...client,
     apply: async (run) => {
       const { payment, block } = run.event.payload

@@ -42,7 +42,7 @@ export const makeLedgers = () => {
     for (const { monitor, amount } of credits.values()) sums[monitor] = (sums[monitor] ?? 0) + amount
     return sums
   }
-  return { sink: { id: "ledgers", deliver }, balances }
+  return { sink: { id: "ledgers", confirmations: 0, deliver }, balances }
 }
 
 interface Program {

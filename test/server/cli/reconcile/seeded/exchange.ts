@@ -56,6 +56,7 @@ export const makeExchange = Effect.fnUntraced(function* (random: Choices, nodeCo
   const credit = () =>
     Action.whileStanding({
       name: "credit",
+      confirmations: 0,
       on: evmDeposits({ network: "eth", list: "customers", tokens: accepted.map(addressOf), coin: false }),
       retry: { maxAttempts: 1 },
       apply: async ({
