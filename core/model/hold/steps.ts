@@ -65,7 +65,8 @@ const decideParked = ({ payouts }: Pick<Waiting, "payouts">): string =>
   (payouts
     ? "Cancel each payout, because a later step settles it, and leave alone the deliveries with the code held. "
     : "") +
-  "Repeat this until the networks have caught up, and nothing new is parked."
+  "Repeat this until the networks have caught up, and nothing new is parked. " +
+  "A network has caught up once `blockwatcher status` shows it past the block that was its chain's newest when it resumed, which takes as long as its confirmations."
 
 /** A payment can be mined before the time of the loss, and credited after it. */
 const checkLedgers = (record: HoldRecord): ReadonlyArray<string> => [
