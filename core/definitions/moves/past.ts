@@ -2,6 +2,7 @@
 import { Effect } from "effect"
 import { type Cursor, endOf, maxCursor, minCursor, startOf } from "../../model/cursor.ts"
 import type { NetworkDefinition } from "../../model/resource.ts"
+import type { PrimaryRange } from "../../model/ranges.ts"
 import { idOf } from "../catalog/monitor-table.ts"
 import { reportsPayments } from "../warnings/counted-once.ts"
 import type { Arrival } from "./arrivals.ts"
@@ -23,7 +24,7 @@ export interface Past {
 
 export const BEFORE_ALL = startOf(0)
 
-const lastOf = (ranges: ReadonlyArray<readonly [number, number]>): number => Math.max(-1, ...ranges.map(([, to]) => to))
+const lastOf = (ranges: ReadonlyArray<PrimaryRange>): number => Math.max(-1, ...ranges.map(({ to }) => to))
 
 const pastOn = Effect.fnUntraced(function* ({ catalog, storage }: MoveParts, network: string, monitor: string) {
   const committed = (yield* storage.pipeline(network))?.committed
@@ -38,7 +39,7 @@ const pastOn = Effect.fnUntraced(function* ({ catalog, storage }: MoveParts, net
   if (last < 0 && !runs) return null
   // Of a pruned match, only its block tells whether the current definition has made it.
   const edited = withPayments?.effectiveFrom?.primary ?? Infinity
-  const lastDoubtful = Math.min(edited, lastOf(pruned.filter(([from]) => from <= edited)))
+  const lastDoubtful = Math.min(edited, lastOf(pruned.filter(({ from }) => from <= edited)))
   const matchedTo = minCursor(endOf(last), committed)
   const paymentsAfter = minCursor(endOf(Math.max(stored.withoutPayment, lastDoubtful)), committed)
   return { networks: [network], readTo: runs ? committed : matchedTo, matchedTo, paymentsAfter } satisfies Past

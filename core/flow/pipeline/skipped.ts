@@ -23,6 +23,7 @@ import type { Skipped } from "../../plugin/contract/source.ts"
 import { Storage } from "../../storage/storage.ts"
 import type { SkippedRange } from "../../storage/stored.ts"
 import type { PositionNoun } from "../../model/position-noun.ts"
+import { byStart } from "../../model/ranges.ts"
 
 /**
  * The most ranges that a monitor keeps apart. It bounds the error's length if a source words its reason differently
@@ -175,7 +176,7 @@ export class SkippedStatus {
     this.#ranges = all.filter(
       (range) => !isGap(range) && !isUnsampled(range) && !isCatchingUp(range) && !isUndecodable(range),
     )
-    this.#undecodable = all.filter(isUndecodable).toSorted((a, b) => a.from - b.from)
+    this.#undecodable = all.filter(isUndecodable).toSorted(byStart)
     this.#catchingUp = all.filter(isCatchingUp)
     this.#gaps = all.filter(isGap)
     this.#unsampled = all.filter(isUnsampled)

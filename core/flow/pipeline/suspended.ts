@@ -3,10 +3,11 @@
  * the primaries that pass as a skipped range: the gap. A recheck reads the gap when the monitor runs again.
  */
 import { type Cursor, isAfter, nextOf } from "../../model/cursor.ts"
+import { holds } from "../../model/ranges.ts"
 import type { Skipped, SourceBatch } from "../../plugin/contract/source.ts"
 import type { SkippedRange } from "../../storage/stored.ts"
 import { automaticRecheckOf, REASONS, type TrackedMonitor } from "./skipped.ts"
-import { holds, isUndecodable } from "./undecodable.ts"
+import { isUndecodable } from "./undecodable.ts"
 
 export interface SuspendedMonitor extends TrackedMonitor {
   /** The names of the extensions that the monitor's selector asks for. */

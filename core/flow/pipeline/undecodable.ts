@@ -6,16 +6,13 @@
 import { inWords } from "../../base/text.ts"
 import type { SkippedRange } from "../../storage/stored.ts"
 import type { PositionNoun } from "../../model/position-noun.ts"
+import { byStart, holds } from "../../model/ranges.ts"
 
 /** The most ranges of undecodable events that a monitor keeps apart. Beyond that, the closest two are joined. */
 const KEPT_RANGES = 12
 
 export const isUndecodable = ({ code }: Pick<SkippedRange, "code">): boolean =>
   code === "events_undecodable" || code === "events_lost"
-
-/** Whether a range holds a primary. */
-export const holds = ({ from, to }: Pick<SkippedRange, "from" | "to">, primary: number): boolean =>
-  from <= primary && primary <= to
 
 const joinClosest = (ranges: ReadonlyArray<SkippedRange>): ReadonlyArray<SkippedRange> => {
   const distances = ranges.slice(1).map(({ from }, i) => from - ranges[i]!.to)
@@ -36,7 +33,7 @@ export const withUndecodable = (
   const at = ranges.findIndex((range) => holds(range, added.from))
   if (at !== -1)
     return ranges[at]!.from === added.from ? ranges.with(at, { ...ranges[at]!, reason: added.reason }) : ranges
-  const all = [...ranges, added].toSorted((a, b) => a.from - b.from)
+  const all = [...ranges, added].toSorted(byStart)
   return all.length > KEPT_RANGES ? joinClosest(all) : all
 }
 

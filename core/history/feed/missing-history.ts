@@ -10,7 +10,7 @@ import { Effect, Predicate, Schema } from "effect"
 import { replaceMessage } from "../../base/replace-message.ts"
 import type { Catalog } from "../../definitions/catalog/catalog.ts"
 import type { NetworkDefinition } from "../../model/resource.ts"
-import type { PrimaryRange } from "../../storage/operations/pruned-ranges.ts"
+import type { PrimaryRange } from "../../model/ranges.ts"
 import type { Reread } from "../../storage/operations/rereads.ts"
 import { Storage } from "../../storage/storage.ts"
 

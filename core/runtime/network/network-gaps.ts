@@ -3,6 +3,7 @@ import { trackedOf } from "../../definitions/catalog/monitor-table.ts"
 import { isCurrent } from "../../flow/pipeline/gaps.ts"
 import { skippedText } from "../../flow/pipeline/skipped.ts"
 import { type NetworkGap, UNSAMPLED } from "../../model/network-gap.ts"
+import { byStart } from "../../model/ranges.ts"
 import type { SkippedRange } from "../../storage/stored.ts"
 
 /** Gaps that end in the same hour of the chain share a fault, so that a network that keeps skipping floods no chat. */
@@ -38,7 +39,7 @@ export const gapsOf = (catalog: Catalog, network: string, now: number): Readonly
     .monitorsOf(network)
     .flatMap((entry) => (entry.stored.definition.enabled && trackedOf(entry)?.skipped) || [])
   const ranges = statuses.flatMap(({ gaps }) => gaps).filter(({ count }) => count > 0)
-  const gaps = Array.from(Map.groupBy(ranges, ({ at }) => at).values(), covering).toSorted((a, b) => a.from - b.from)
+  const gaps = Array.from(Map.groupBy(ranges, ({ at }) => at).values(), covering).toSorted(byStart)
   const idOf = (gap: SkippedRange) => (isCurrent(gap, now) ? `${Math.floor((gap.time || gap.at!) / SHARED_MS)}` : null)
   const unread = Array.from(Map.groupBy(gaps, idOf), ([id, all]) => {
     const { from, to } = covering(all)

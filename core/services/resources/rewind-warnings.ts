@@ -1,5 +1,5 @@
+import type { PrimaryRange } from "../../model/ranges.ts"
 import { counted } from "../../base/format.ts"
-import type { PrimaryRange } from "../../storage/operations/pruned-ranges.ts"
 
 /** Why a rewind would leave sinks with other matches than they have now, or park deliveries to actions. */
 export type RewindCause = keyof typeof WORDINGS

@@ -1,6 +1,7 @@
 /* A match and its deliveries are removed together, so the deliveries of a stored match show who has it. */
 import type { MonitorDefinition } from "../../model/resource.ts"
 import { gateFieldsOf } from "../../model/sink-event.ts"
+import type { PrimaryRange } from "../../model/ranges.ts"
 import { columnsOf, computed, rowOf } from "../columns.ts"
 import { MatchEntity } from "../entities/rows.ts"
 import type { NetworkRow } from "../network-row.ts"
@@ -9,7 +10,7 @@ import { anyOf, sql } from "../sql.ts"
 import { HAS_ALERT } from "./acknowledgements.ts"
 import { alertSql } from "./alerts.ts"
 import { acknowledgeAlert } from "./open-alerts.ts"
-import { notePruned, type PrimaryRange } from "./pruned-ranges.ts"
+import { notePruned } from "./pruned-ranges.ts"
 import { isUnseen, mayHaveArrived, recipientsOf } from "./recipients.ts"
 import type { Reread } from "./rereads.ts"
 

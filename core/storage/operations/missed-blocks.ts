@@ -9,13 +9,13 @@
  * backfill from block 60, it has missed 1 to 59.
  */
 import { nextOf } from "../../model/cursor.ts"
+import { holds, type PrimaryRange } from "../../model/ranges.ts"
 import { columnsOf, rowOf } from "../columns.ts"
 import { MonitorEntity } from "../entities/resources.ts"
 import { PipelineEntity } from "../entities/rows.ts"
 import { cursorOf } from "../network-row.ts"
 import { type Queries, run } from "../queries.ts"
 import { sql } from "../sql.ts"
-import type { PrimaryRange } from "./pruned-ranges.ts"
 
 export interface MissedBlocks {
   /** The blocks from the network's start on that the monitor has missed so far, or null if there are none. */
@@ -55,7 +55,6 @@ export function* readMissedBlocks(monitor: string): Queries<MissedBlocks> {
 export function* noteBackfilled(monitor: string, read: PrimaryRange): Queries<void> {
   const { range: missed } = yield* readMissedBlocks(monitor)
   if (missed === null) return
-  const hasRead = (block: number) => read.from <= block && block <= read.to
-  if (hasRead(missed.from)) yield* run(missedBlockSql.setMissedBlocks, monitor, read.to + 1, missed.to)
-  else if (hasRead(missed.to)) yield* run(missedBlockSql.setMissedBlocks, monitor, missed.from, read.from - 1)
+  if (holds(read, missed.from)) yield* run(missedBlockSql.setMissedBlocks, monitor, read.to + 1, missed.to)
+  else if (holds(read, missed.to)) yield* run(missedBlockSql.setMissedBlocks, monitor, missed.from, read.from - 1)
 }

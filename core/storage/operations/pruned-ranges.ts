@@ -10,16 +10,11 @@
  *
  * Both outlast the monitor, because one with the same id gives its matches the same ids.
  */
+import { clip, closeSmallestGaps, merge, type PrimaryRange } from "../../model/ranges.ts"
 import { columnsOf, rowOf } from "../columns.ts"
 import { PrunedMatchesEntity, PrunedRangeEntity } from "../entities/rereads.ts"
 import { all, type Queries, run } from "../queries.ts"
 import { anyOf, insertedRows, sql } from "../sql.ts"
-
-/** A range of primaries. Both ends are included. */
-export interface PrimaryRange {
-  readonly from: number
-  readonly to: number
-}
 
 /**
  * The value of the column `period` for matches that were before their monitor's `effectiveFrom` when they were pruned.
@@ -41,12 +36,17 @@ export const USED_LISTS = -7
 /** The most ranges of one sink and period. */
 const MAX_RANGES = 64
 
-type Ranges = ReadonlyArray<readonly [from: number, to: number]>
+type Ranges = ReadonlyArray<PrimaryRange>
+
+/** Ranges as the column `details` stores them. */
+type Pairs = ReadonlyArray<readonly [from: number, to: number]>
 
 interface Details {
-  readonly retracted: Ranges
-  readonly sinks: ReadonlyArray<readonly [sink: string, Ranges]>
+  readonly retracted: Pairs
+  readonly sinks: ReadonlyArray<readonly [sink: string, Pairs]>
 }
+
+const fromPairs = (pairs: Pairs): Ranges => pairs.map(([from, to]) => ({ from, to }))
 
 const m = columnsOf(PrunedMatchesEntity)
 const r = columnsOf(PrunedRangeEntity)
@@ -67,20 +67,9 @@ export const prunedRangeSql = {
 }
 
 /** Adds primaries to ranges. If that makes too many, the smallest gaps are closed. */
-export const widen = (ranges: Ranges, primaries: ReadonlyArray<number>): Ranges => {
-  const sorted = [...ranges, ...primaries.map((at) => [at, at] as const)].toSorted(([a], [b]) => a - b)
-  if (sorted.length === 0) return []
-  const gaps: Array<readonly [after: number, before: number]> = []
-  let [[first, last]] = sorted as [Ranges[number]]
-  for (const [from, to] of sorted) {
-    if (from > last + 1) gaps.push([last, from])
-    last = Math.max(last, to)
-  }
-  const kept = gaps
-    .toSorted((a, b) => a[1] - a[0] - (b[1] - b[0]))
-    .slice(1 - MAX_RANGES)
-    .toSorted(([a], [b]) => a - b)
-  return [first, ...kept.map(([, before]) => before)].map((from, i) => [from, kept[i]?.[0] ?? last])
+export const widen = (pairs: Pairs, primaries: ReadonlyArray<number>): Pairs => {
+  const ranges = merge([...fromPairs(pairs), ...primaries.map((at) => ({ from: at, to: at }))])
+  return closeSmallestGaps(ranges, MAX_RANGES).map(({ from, to }) => [from, to])
 }
 
 export interface PrunedMatch {
@@ -144,21 +133,6 @@ export interface PrunedHistory {
   readonly listsFrom: number
 }
 
-export const covers = (ranges: Ranges, primary: number): boolean =>
-  ranges.some(([from, to]) => from <= primary && primary <= to)
-
-/** From the first to the last primary of `within` that the ranges cover; null if there is none. */
-export const overlap = (ranges: Ranges, within: PrimaryRange): PrimaryRange | null => {
-  const parts = clip(ranges, within)
-  if (parts.length === 0) return null
-  return { from: Math.min(...parts.map(([from]) => from)), to: Math.max(...parts.map(([, to]) => to)) }
-}
-
-const clip = (ranges: Ranges, within: PrimaryRange): Ranges =>
-  ranges
-    .map(([from, to]) => [Math.max(from, within.from), Math.min(to, within.to)] as const)
-    .filter(([from, to]) => from <= to)
-
 /**
  * The last primary of a canonical match that has left the feed. The feed is trimmed in order, so such a match was committed
  * before the network reached the oldest live match in it. Only a rollback into a journal gap leaves later ones.
@@ -168,7 +142,7 @@ function* lastTrimmed(network: string): Queries<number> {
   return row === undefined ? Infinity : Math.max(row[0], row[1] ?? -Infinity)
 }
 
-const rangesOf = (rows: ReadonlyArray<PrimaryRange>): Ranges => rows.map(({ from, to }) => [from, to])
+const rangesOf = (rows: ReadonlyArray<PrimaryRange>): Ranges => rows.map(({ from, to }) => ({ from, to }))
 
 export function* readPrunedHistory(network: string, monitor: string): Queries<PrunedHistory> {
   const rows = yield* PRUNED.all(prunedRangeSql.prunedMatches, network, [monitor])
@@ -181,8 +155,11 @@ export function* readPrunedHistory(network: string, monitor: string): Queries<Pr
   const earlierMatches = trimmed.includes("match") ? clip(earlier, { from: 0, to: yield* lastTrimmed(network) }) : []
   return {
     matches: [...rangesOf(own), ...earlierMatches],
-    ofSink: (sink) => details.flatMap(({ sinks }) => sinks.find(([id]) => id === sink)?.[1] ?? []),
-    retracted: [...details.flatMap(({ retracted }) => retracted), ...(trimmed.includes("retracted") ? earlier : [])],
+    ofSink: (sink) => fromPairs(details.flatMap(({ sinks }) => sinks.find(([id]) => id === sink)?.[1] ?? [])),
+    retracted: [
+      ...fromPairs(details.flatMap(({ retracted }) => retracted)),
+      ...(trimmed.includes("retracted") ? earlier : []),
+    ],
     earlierDeliveries: earlier,
     earlierMatches,
     restored: rangesOf(others.filter(({ period }) => period === RESTORED)),

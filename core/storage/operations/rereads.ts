@@ -5,6 +5,7 @@
 import type { EntityManager } from "@mikro-orm/core"
 import { Struct } from "effect"
 import { type Cursor, isAfter, nextOf } from "../../model/cursor.ts"
+import type { PrimaryRange } from "../../model/ranges.ts"
 import { columnsOf, rowOf } from "../columns.ts"
 import { RereadEntity } from "../entities/rereads.ts"
 import { cursorOf, type Owner } from "../network-row.ts"
@@ -13,7 +14,7 @@ import { type Database, type Queries, type Read, run, type Write } from "../quer
 import { amongJson, sql } from "../sql.ts"
 import type { MatchPlace } from "./lookups.ts"
 import { type MissedBlocks, readMissedBlocks } from "./missed-blocks.ts"
-import { type PrimaryRange, type PrunedHistory, readPrunedHistory } from "./pruned-ranges.ts"
+import { type PrunedHistory, readPrunedHistory } from "./pruned-ranges.ts"
 import { type MatchForSink, NOTHING_WITHHELD, type Withheld } from "./withheld-matches.ts"
 
 export interface RereadId {

@@ -3,8 +3,8 @@ import { Effect } from "effect"
 import { OwnedNetwork } from "../../../flow/ownership/owned-network.ts"
 import { matchEvents } from "../../../flow/pipeline/matcher.ts"
 import type { Match } from "../../../model/sink-event.ts"
+import { covers } from "../../../model/ranges.ts"
 import type { Skipped, SourceEvent } from "../../../plugin/contract/source.ts"
-import { covers } from "../../../storage/operations/pruned-ranges.ts"
 import type { ActiveMonitor } from "../../../flow/pipeline/interest-versions.ts"
 
 const UNSENT =

@@ -4,6 +4,7 @@ import type { MonitorLists } from "../../../flow/lists/monitor-lists.ts"
 import { type Cursor, isAfter, nextOf } from "../../../model/cursor.ts"
 import { isAlertGate } from "../../../model/gate.ts"
 import type { ListUse } from "../../../model/lists.ts"
+import type { PrimaryRange } from "../../../model/ranges.ts"
 import { OwnedNetwork } from "../../../flow/ownership/owned-network.ts"
 import { withAnswers } from "../../../flow/pipeline/answers.ts"
 import { type ActiveMonitor, interestOf } from "../../../flow/pipeline/interest-versions.ts"
@@ -92,8 +93,6 @@ const proveFork = Effect.fnUntraced(function* (source: Source<unknown>, stored: 
   if (hash !== null && hash !== block.hash) return yield* otherFork(block)
 })
 
-type Range = { readonly from: number; readonly to: number }
-
 /** The hooks of a read for values that were added with `since`. */
 interface Backdating {
   /** Whether an event may be new to a monitor. */
@@ -106,7 +105,7 @@ interface Backdating {
  * Scans committed primaries for the monitors that these entries affect, and returns when their matches are stored. Storage
  * leaves out the matches that it has. Monitors that read other networks or extensions come last, because they may have to wait.
  */
-export const readAgain = (running: RunningSource, entries: Entries, range: Range, since?: Backdating) =>
+export const readAgain = (running: RunningSource, entries: Entries, range: PrimaryRange, since?: Backdating) =>
   Effect.andThen(
     readFor((monitor) => !mayWait(monitor), running, entries, range, since),
     readFor(mayWait, running, entries, range, since),
@@ -116,7 +115,7 @@ const readFor = Effect.fnUntraced(function* (
   isChosen: (monitor: Affected) => boolean,
   { source, pipeline, ...running }: RunningSource,
   entries: Entries,
-  range: Range,
+  range: PrimaryRange,
   since: Backdating | undefined,
 ) {
   const { catalog } = yield* SupervisedNetwork

@@ -3,6 +3,7 @@ import { Effect } from "effect"
 import { newestOf } from "../../../../rules/gates/emission.ts"
 import { type Cursor, isAfter } from "../../../../model/cursor.ts"
 import { encodePayload, type Match } from "../../../../model/sink-event.ts"
+import { merge } from "../../../../model/ranges.ts"
 import { OwnedNetwork } from "../../../../flow/ownership/owned-network.ts"
 import { COMMIT_SIZE } from "../../../../flow/pipeline/chunks.ts"
 import type { Backfill, BackfilledMatch, BackfillStep, UnreadRange } from "../../../../storage/storage.ts"
@@ -78,13 +79,7 @@ export class Pieces {
   }
 
   skip({ from, to, reason }: Omit<UnreadRange, "monitor">): void {
-    const merged: Array<UnreadRange> = []
-    for (const range of [...this.#skipped, { from, to, reason }].toSorted((a, b) => a.from - b.from)) {
-      const last = merged.at(-1)
-      if (last === undefined || (range.from > last.to + 1 && merged.length < MAX_SKIPPED)) merged.push(range)
-      else merged.splice(-1, 1, { ...last, to: Math.max(last.to, range.to) })
-    }
-    this.#skipped = merged
+    this.#skipped = merge([...this.#skipped, { from, to, reason }], MAX_SKIPPED)
   }
 
   take(): Emissions {

@@ -1,4 +1,5 @@
 import { Effect, Result } from "effect"
+import { contains } from "../../../../model/ranges.ts"
 import { ledgersOf } from "../../../../definitions/warnings/warnings.ts"
 import { OwnedNetwork } from "../../../../flow/ownership/owned-network.ts"
 import { isRecheckable, needsBackfill, skippedOfMonitor } from "../../../../flow/pipeline/skipped.ts"
@@ -25,7 +26,7 @@ export const forgetBackfilled = Effect.fnUntraced(function* (monitor: string) {
   if (ledgersOf({ catalog, sinks: registry }, entry.stored.definition).some((sink) => !sinks.includes(sink))) return
   const isEndedByBackfill = (range: SkippedRange) =>
     needsBackfill(range) || (isRecheckable(range) && (!isStateful || range.to < watchedFromOf(entry)))
-  const isRead = (range: SkippedRange) => isEndedByBackfill(range) && range.from >= from && range.to <= to.primary
+  const isRead = (range: SkippedRange) => isEndedByBackfill(range) && contains({ from, to: to.primary }, range)
   if (compiled.skipped.narrow((range) => (isRead(range) ? null : range)))
     yield* storage.putSkipped(owner, [skippedOfMonitor(compiled)])
 })

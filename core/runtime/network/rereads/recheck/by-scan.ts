@@ -1,5 +1,6 @@
 import { Stream } from "effect"
 import { nextOf } from "../../../../model/cursor.ts"
+import { holds } from "../../../../model/ranges.ts"
 import type { LateBatch, RecheckedPiece, Source, SourceBatch } from "../../../../plugin/contract/source.ts"
 
 /** The anchors of the primaries in which a batch has events. Null unless the batch tells all of them. */
@@ -30,7 +31,7 @@ export const recheckByScan =
         return { to, batch: null, problem }
       }
       const late: LateBatch = {
-        events: events.filter(({ cursor }) => from <= cursor.primary && cursor.primary <= to),
+        events: events.filter(({ cursor }) => holds({ from, to }, cursor.primary)),
         resume: anchors ?? [],
         interests: interests.version,
         ...(fingerprint && { fingerprint }),

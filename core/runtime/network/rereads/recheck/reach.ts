@@ -5,8 +5,8 @@ import { OwnedNetwork } from "../../../../flow/ownership/owned-network.ts"
 import { wasNeverRead } from "../../../../flow/pipeline/gaps.ts"
 import { nextOf } from "../../../../model/cursor.ts"
 import type { PositionNoun } from "../../../../model/position-noun.ts"
+import type { PrimaryRange } from "../../../../model/ranges.ts"
 import type { FeedState } from "../../../../storage/feed-item.ts"
-import type { PrimaryRange } from "../../../../storage/operations/pruned-ranges.ts"
 
 /** How far back a monitor can be rechecked without delivering anything twice. */
 export interface Reach {
@@ -43,7 +43,7 @@ export const lastPrunedOf = Effect.fnUntraced(function* (entry: MonitorEntry) {
   if (gate != null || !trackedOf(entry)?.skipped.undecodable.length) return Infinity
   const { network, storage } = yield* OwnedNetwork
   const { matches, restored, deleted } = yield* storage.prunedHistory(network, id)
-  return Math.max(-Infinity, ...[...matches, ...restored, ...deleted].map(([, to]) => to))
+  return Math.max(-Infinity, ...[...matches, ...restored, ...deleted].map(({ to }) => to))
 })
 
 /**

@@ -1,6 +1,6 @@
+import { byStart, clip, contains, countCovered, overlap, type PrimaryRange, sizeOf } from "../../../../model/ranges.ts"
 import { asUnread } from "../../../../flow/pipeline/watch-start.ts"
 import type { Skipped } from "../../../../plugin/contract/source.ts"
-import type { PrimaryRange } from "../../../../storage/operations/pruned-ranges.ts"
 import type { SpareRecheck } from "../../../../storage/operations/rereads.ts"
 import type { Recheck, RecheckPlan, UnreadRange } from "../../../../storage/storage.ts"
 import type { SkippedRange } from "../../../../storage/stored.ts"
@@ -42,17 +42,6 @@ export const SPARE_CALLS = 5000
 const MAX_UNCHECKED = 100
 
 const withoutNumbers = (reason: string): string => reason.replaceAll(/0x[0-9a-f]+|\d+/gi, "")
-
-/** How many primaries of a range are in none of the unchecked ranges, which are ordered by their start. */
-const countChecked = ({ from, to }: PrimaryRange, unchecked: ReadonlyArray<PrimaryRange>): number => {
-  let checked = 0
-  let at = from
-  for (const range of [...unchecked, { from: to + 1, to }]) {
-    checked += Math.max(0, Math.min(range.from, to + 1) - at)
-    at = Math.max(at, range.to + 1)
-  }
-  return checked
-}
 
 /** The progress of one recheck. */
 export class RecheckProgress {
@@ -146,9 +135,12 @@ export class RecheckProgress {
   }
 
   /** Whether a finished recheck read all of a range for a monitor. */
-  hasChecked(monitor: string, { from, to }: Pick<UncheckedRange, "from" | "to">): boolean {
-    const overlaps = (gap: UnreadRange) => (gap.monitor ?? monitor) === monitor && gap.from <= to && gap.to >= from
-    return from >= this.from && to <= this.to && !this.#unchecked.some(overlaps)
+  hasChecked(monitor: string, range: PrimaryRange): boolean {
+    return contains(this, range) && overlap(this.#uncheckedFor(monitor), range) === null
+  }
+
+  #uncheckedFor(monitor: string): ReadonlyArray<UnreadRange> {
+    return this.#unchecked.filter((one) => (one.monitor ?? monitor) === monitor)
   }
 
   /** The part of a monitor's skipped range that covers what a finished recheck has not read; null if it has read all. */
@@ -158,20 +150,14 @@ export class RecheckProgress {
       { from: range.from, to: this.from - 1, reason: range.reason },
       { from: this.to + 1, to: range.to, reason: range.reason },
     ]
-    const parts = [...this.#unchecked.filter((one) => (one.monitor ?? monitor) === monitor), ...outside]
-      .map(({ from, to, reason }) => ({
-        from: Math.max(from, range.from, watchedFrom),
-        to: Math.min(to, range.to),
-        reason,
-      }))
-      .filter(({ from, to }) => from <= to)
-      .toSorted((a, b) => a.from - b.from)
+    const watched = { from: Math.max(range.from, watchedFrom), to: range.to }
+    const parts = clip([...this.#uncheckedFor(monitor), ...outside], watched).toSorted(byStart)
     if (parts.length === 0) return null
     const from = parts[0]!.from
     const to = parts.reduce((last, part) => Math.max(last, part.to), 0)
     const count = Math.min(
       range.count,
-      parts.reduce((sum, part) => sum + part.to - part.from + 1, 0),
+      parts.reduce((sum, part) => sum + sizeOf(part), 0),
       to - from + 1,
     )
     // Other ranges are added up by their reasons.
@@ -181,10 +167,8 @@ export class RecheckProgress {
 
   get report(): RecheckReport {
     const { from, to, found } = this
-    const unchecked = this.#unchecked
-      .map(({ monitor = null, ...range }) => ({ ...range, monitor }))
-      .toSorted((a, b) => a.from - b.from)
-    const checked = countChecked(this, unchecked)
+    const unchecked = this.#unchecked.map(({ monitor = null, ...range }) => ({ ...range, monitor })).toSorted(byStart)
+    const checked = Math.max(0, sizeOf(this)) - countCovered(clip(unchecked, this))
     return { from, to, checked, found, unchecked, monitors: this.plan?.monitors ?? [] }
   }
 }
