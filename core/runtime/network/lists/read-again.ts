@@ -1,4 +1,4 @@
-import { Effect, Result, Stream } from "effect"
+import { Effect, Result } from "effect"
 import type { Lists } from "../../../flow/lists/lists.ts"
 import type { MonitorLists } from "../../../flow/lists/monitor-lists.ts"
 import { type Cursor, isAfter, nextOf } from "../../../model/cursor.ts"
@@ -6,12 +6,11 @@ import { isAlertGate } from "../../../model/gate.ts"
 import type { ListUse } from "../../../model/lists.ts"
 import type { PrimaryRange } from "../../../model/ranges.ts"
 import { OwnedNetwork } from "../../../flow/ownership/owned-network.ts"
-import { withAnswers } from "../../../flow/pipeline/answers.ts"
 import { type ActiveMonitor, interestOf } from "../../../flow/pipeline/interest-versions.ts"
 import { makeSkippedReporter } from "../../../flow/pipeline/skipped.ts"
-import { SourceUnavailable } from "../../../plugin/contract/error.ts"
-import type { Anchor, Interest, Source, SourceBatch, SourceEvent } from "../../../plugin/contract/source.ts"
+import type { Interest, SourceBatch, SourceEvent } from "../../../plugin/contract/source.ts"
 import type { RunningSource } from "../network-condition.ts"
+import { readPastBlocks } from "../past-blocks/read.ts"
 import { SupervisedNetwork } from "../supervised-network.ts"
 import { siftEarlier } from "./before-edit.ts"
 
@@ -78,21 +77,6 @@ export const networkStart = Effect.gen(function* () {
 
 const mayWait = ({ active: { peers = [], extensions = [] } }: Affected): boolean => peers.length + extensions.length > 0
 
-const otherFork = ({ primary }: Anchor) =>
-  new SourceUnavailable({ reason: `block ${primary} is not the one that the network read` })
-
-/**
- * Fails unless a block is on the fork of the next stored anchor. The hashes of late matches become anchors, and one of a
- * newer fork would end the rollback before the blocks that were replaced.
- */
-const proveFork = Effect.fnUntraced(function* (source: Source<unknown>, stored: ReadonlyArray<Anchor>, block?: Anchor) {
-  if (block === undefined || source.blockAt === undefined) return
-  const next = stored.findLast(({ primary }) => primary >= block.primary)
-  if (next === undefined || next.primary === block.primary) return
-  const { hash } = yield* source.blockAt(block.primary, next)
-  if (hash !== null && hash !== block.hash) return yield* otherFork(block)
-})
-
 /** The hooks of a read for values that were added with `since`. */
 interface Backdating {
   /** Whether an event may be new to a monitor. */
@@ -113,11 +97,12 @@ export const readAgain = (running: RunningSource, entries: Entries, range: Prima
 
 const readFor = Effect.fnUntraced(function* (
   isChosen: (monitor: Affected) => boolean,
-  { source, pipeline, ...running }: RunningSource,
+  running: RunningSource,
   entries: Entries,
   range: PrimaryRange,
   since: Backdating | undefined,
 ) {
+  const { source, pipeline } = running
   const { catalog } = yield* SupervisedNetwork
   const skipped = yield* makeSkippedReporter
   yield* pipeline.allCommitted
@@ -131,8 +116,6 @@ const readFor = Effect.fnUntraced(function* (
   if (interests.interests.length === 0) return
   const monitors = new Map(affected.map((monitor) => [monitor.active.compiled.id, monitor]))
   const compiled = new Map(affected.map(({ active }) => [active.compiled.id, active.compiled]))
-  const { anchors, records } = yield* running.recorded
-  const hashes = new Map(anchors.map(({ primary, hash }) => [primary, hash]))
 
   const isEarlier = ({ cursor }: SourceEvent, { active, effectiveFrom }: Affected) =>
     since !== undefined && !hasAlerts(active) && (effectiveFrom === null || !isAfter(cursor, effectiveFrom))
@@ -181,13 +164,10 @@ const readFor = Effect.fnUntraced(function* (
   })
 
   const take = Effect.fnUntraced(function* (batch: SourceBatch) {
-    const other = batch.resume.find(({ primary, hash }) => (hashes.get(primary) ?? hash) !== hash)
-    if (other !== undefined) return yield* otherFork(other)
     yield* skipped.note(compiled, batch.skipped ?? [])
     const earlier = yield* chooseEarlier(batch.events)
     const events = batch.events.flatMap((event) => newPartOf(event, earlier))
     if (events.length === 0) return
-    yield* proveFork(source, anchors, batch.resume.at(-1))
     since?.onFound()
     const primaries = new Set(events.map(({ cursor }) => cursor.primary))
     found.push({ events, resume: batch.resume.filter(({ primary }) => primaries.has(primary)) })
@@ -196,9 +176,7 @@ const readFor = Effect.fnUntraced(function* (
   })
 
   const from = Math.max(range.from, Math.min(...affected.map((monitor) => monitor.from)))
-  yield* withAnswers((answers) =>
-    Stream.runForEach(source.scan({ from, to: range.to, interests, records, answers }), take),
-  )
+  yield* readPastBlocks(running, { from, to: range.to }, interests, take)
   yield* emitFound
   yield* pipeline.allCommitted
 })

@@ -6,21 +6,22 @@
  * - The dead letters of an event go in the transaction that stores its reevaluation.
  * - An event that the source does not return keeps its dead letters, also after an edit of the monitor: the node may omit it.
  */
-import { Effect, Result, Stream } from "effect"
+import { Effect, Result } from "effect"
 import { OwnedNetwork } from "../../../flow/ownership/owned-network.ts"
-import { withAnswers } from "../../../flow/pipeline/answers.ts"
 import { type ActiveMonitor, interestOf } from "../../../flow/pipeline/interest-versions.ts"
 import { matchEvents } from "../../../flow/pipeline/matcher.ts"
 import type { Reevaluation } from "../../../flow/pipeline/reevaluation.ts"
 import type { Judge, Judgement, Unjudged } from "../../../history/replays/replay-all.ts"
 import { compareCursors, isAfter } from "../../../model/cursor.ts"
+import type { PrimaryRange } from "../../../model/ranges.ts"
 import { SourceUnavailable } from "../../../plugin/contract/error.ts"
-import type { SourceEvent } from "../../../plugin/contract/source.ts"
+import type { Anchor, SourceBatch, SourceEvent } from "../../../plugin/contract/source.ts"
 import { Plugins } from "../../../plugin/registry.ts"
 import { isUnjudgedReason } from "../../../storage/letter-reason.ts"
 import type { Storage } from "../../../storage/storage.ts"
 import { catalogMonitors } from "../catalog-monitors.ts"
 import type { RunningSource } from "../network-condition.ts"
+import { readPastBlocks } from "../past-blocks/read.ts"
 import { SupervisedNetwork } from "../supervised-network.ts"
 
 /** The most blocks of one read. */
@@ -44,32 +45,22 @@ const runsOf = (letters: ReadonlyArray<Unjudged>): ReadonlyArray<ReadonlyArray<U
 }
 
 /** The events that the monitor selects in some blocks, by their match ids. */
-const readEvents = Effect.fnUntraced(function* (
-  running: RunningSource,
-  active: ActiveMonitor,
-  from: number,
-  to: number,
-) {
+const readEvents = Effect.fnUntraced(function* (running: RunningSource, active: ActiveMonitor, range: PrimaryRange) {
   const { compiled } = active
-  const { anchors, records } = yield* running.recorded
-  const hashes = new Map(anchors.map(({ primary, hash }) => [primary, hash]))
   const interests = { version: running.interests().version, interests: [interestOf(active)] }
-  const batches = yield* withAnswers((answers) =>
-    Stream.runCollect(running.source.scan({ from, to, interests, records, answers })),
-  )
   const found = new Map<string, { readonly event: SourceEvent; readonly isRuledOut: boolean }>()
-  for (const { events, ruledOut = [], resume, pending, skipped } of batches) {
-    const other = resume.find(({ primary, hash }) => (hashes.get(primary) ?? hash) !== hash)
-    const reason = other
-      ? `block ${other.primary} is not the one that the network read`
-      : (pending?.get(compiled.id) ?? skipped?.[0]?.reason)
+  const anchors: Array<Anchor> = []
+  const take = Effect.fnUntraced(function* ({ events, ruledOut = [], resume, pending, skipped }: SourceBatch) {
+    const reason = pending?.get(compiled.id) ?? skipped?.[0]?.reason
     if (reason !== undefined) return yield* new SourceUnavailable({ reason })
+    anchors.push(...resume)
     for (const [i, event] of [...events, ...ruledOut].entries()) {
       const id = Result.try(() => compiled.matchId(event.cursor, event.index, event.fields()))
       if (Result.isSuccess(id)) found.set(id.success, { event, isRuledOut: i >= events.length })
     }
-  }
-  return { found, anchors: batches.flatMap(({ resume }) => resume) }
+  })
+  yield* readPastBlocks(running, range, interests, take)
+  return { found, anchors }
 })
 
 /** Judges dead letters of one monitor in adjacent blocks, and adds each outcome to `outcomes`. */
@@ -87,7 +78,7 @@ const judgeRun = Effect.fnUntraced(function* (letters: ReadonlyArray<Unjudged>, 
   const { compiled } = entry.active.success
   const { effectiveFrom } = entry
   const isCritical = () => entry.stored.definition.severity === "critical"
-  const read = readEvents(running, entry.active.success, first.primary, letters.at(-1)!.cursor.primary)
+  const read = readEvents(running, entry.active.success, { from: first.primary, to: letters.at(-1)!.cursor.primary })
   const reading = yield* Effect.raceFirst(read, Effect.as(running.ended, null))
   if (reading === null) return stopped
   const { found, anchors } = reading
