@@ -26,6 +26,8 @@ const troubleOf = (exit: Exit.Exit<void, DeliveryError>, ms: number, failingMs: 
 /** Shows how long a sink's attempts take, and what was wrong with the last one. */
 export interface SinkMetrics {
   readonly record: (exit: Exit.Exit<void, DeliveryError>, ms: number) => void
+  /** Whether the last attempt has failed, or was slow. */
+  readonly hasTrouble: () => boolean
   readonly clearTrouble: () => void
 }
 
@@ -42,6 +44,7 @@ export const makeSinkMetrics = Effect.fnUntraced(function* (
     attributes: { sink: id },
   })
   let failingSince: number | null = null
+  let trouble: TroubleCause | null = null
   return {
     record: (exit, ms) => {
       seconds.updateUnsafe(Math.max(0, ms) / 1000, context)
@@ -51,10 +54,13 @@ export const makeSinkMetrics = Effect.fnUntraced(function* (
       const now = clock.currentTimeMillisUnsafe()
       failingSince = Exit.isSuccess(exit) ? null : (failingSince ?? now)
       const detail = isInterrupted ? `no outcome within ${timeoutMs} ms` : errorOf(exit)?.reason
-      setTrouble(troubleOf(exit, ms, now - (failingSince ?? now)), detail)
+      trouble = troubleOf(exit, ms, now - (failingSince ?? now))
+      setTrouble(trouble, detail)
     },
+    hasTrouble: () => trouble !== null,
     clearTrouble: () => {
       failingSince = null
+      trouble = null
       setTrouble(null)
     },
   }

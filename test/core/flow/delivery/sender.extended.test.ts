@@ -34,7 +34,7 @@ const setUp = Effect.fnUntraced(function* (sink: Partial<SinkRuntime["sink"]>) {
     throttle: null,
     aggregate: null,
     concurrency: 1,
-    metrics: { record: () => {}, clearTrouble: () => {} },
+    metrics: { record: () => {}, hasTrouble: () => false, clearTrouble: () => {} },
     turns: new Turns(),
   }
   handle.replace(runtime, null, false)

@@ -7,21 +7,19 @@ import { merge } from "../../../../model/ranges.ts"
 import { OwnedNetwork } from "../../../../flow/ownership/owned-network.ts"
 import { COMMIT_SIZE } from "../../../../flow/pipeline/chunks.ts"
 import type { Backfill, BackfilledMatch, BackfillStep, UnreadRange } from "../../../../storage/storage.ts"
+import type { Capacity } from "./stepper.ts"
 
 type Emissions = BackfillStep["emissions"]
-
-/** Pieces grow while the sinks take one within this time, and shrink otherwise. */
-const PIECE_MS = 250
 
 export const FIRST_PIECE = 4
 
 /**
- * Doubles or halves the size of a piece.
- *
- * @param waitedMs how long the sinks needed to take the last piece
+ * How many matches the next piece has. A live match waits at its sink behind one piece, so a slow sink gets single
+ * matches. Otherwise pieces double until they fill a transaction. The time that the last piece took does not count,
+ * because on a busy machine it is long for any size, and small pieces only add to the work.
  */
-export const nextPieceSize = (size: number, waitedMs: number): number =>
-  waitedMs < PIECE_MS ? Math.min(COMMIT_SIZE, 2 * size) : Math.ceil(size / 2)
+export const nextPieceSize = (size: number, { isSinkSlow }: Capacity): number =>
+  isSinkSlow ? 1 : Math.min(COMMIT_SIZE, 2 * size)
 
 /** The most ranges of unread blocks. Beyond it, the last range includes the readable blocks in between. */
 const MAX_SKIPPED = 100
@@ -90,9 +88,9 @@ export class Pieces {
     return piece
   }
 
-  /** Adapts the size of the next piece to how long the sinks needed to take the last one. */
-  adapt(waitedMs: number): void {
-    this.#size = nextPieceSize(this.#size, waitedMs)
+  /** Sets the size of the next piece. */
+  adapt(capacity: Capacity): void {
+    this.#size = nextPieceSize(this.#size, capacity)
   }
 
   #close(mayCut: boolean): number | null {
