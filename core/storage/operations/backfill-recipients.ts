@@ -64,8 +64,9 @@ export const backfillRecipientSql = {
   setPayload: sql`UPDATE matches SET payload = $2 WHERE pk = $1`,
   markFoundLate: sql`UPDATE matches SET late = ${String(LATENESS.late)} WHERE pk ${anyOf("$1")}`,
   storedMatches: {
+    // Without the plus signs, SQLite compiles this again for each match.
     sqlite: `SELECT ${STORED.sqlite} FROM matches m
-      WHERE m.network = $1 AND m.primary_pos = $2 AND m.secondary_pos = $3 AND m.id = $4 ORDER BY m.life DESC LIMIT 1`,
+      WHERE m.network = +$1 AND m.primary_pos = +$2 AND m.secondary_pos = +$3 AND m.id = +$4 ORDER BY m.life DESC LIMIT 1`,
     postgres: `SELECT n.* FROM unnest($2::bigint[], $3::bigint[], $4::text[]) u(p, s, id)
       CROSS JOIN LATERAL (SELECT ${STORED.postgres} FROM matches m
         WHERE m.network = $1 AND m.primary_pos = u.p AND m.secondary_pos = u.s AND m.id = u.id

@@ -11,8 +11,9 @@ const JOINED_LIFE = lifeIn({ ...columnsOf(MatchEntity, "n"), id: columnsOf(Match
 
 export const lifeSql = {
   newestLives: {
-    sqlite: `SELECT ${LIFE.sqlite} FROM matches WHERE network = $1 AND primary_pos = $2 AND secondary_pos = $3 AND id = $4
-      ORDER BY life DESC LIMIT 1`,
+    // Without the plus signs, SQLite compiles this again for each match.
+    sqlite: `SELECT ${LIFE.sqlite} FROM matches
+      WHERE network = +$1 AND primary_pos = +$2 AND secondary_pos = +$3 AND id = +$4 ORDER BY life DESC LIMIT 1`,
     postgres: `SELECT ${JOINED_LIFE.postgres} FROM unnest($2::bigint[], $3::bigint[], $4::text[]) u(p, s, id)
       CROSS JOIN LATERAL (SELECT m.pk, m.life, m.ended FROM matches m
         WHERE m.network = $1 AND m.primary_pos = u.p AND m.secondary_pos = u.s AND m.id = u.id

@@ -20,7 +20,9 @@ const RECIPIENT = rowOf({
 
 export const recipientSql = {
   deliveriesOf: {
-    sqlite: `SELECT ${RECIPIENT.sqlite} FROM deliveries WHERE network = $1 AND primary_pos = $2 AND match_pk = $3 ORDER BY seq`,
+    // Without the plus signs, SQLite compiles this again for each match.
+    sqlite: `SELECT ${RECIPIENT.sqlite} FROM deliveries
+      WHERE network = +$1 AND primary_pos = +$2 AND match_pk = +$3 ORDER BY seq`,
     postgres: `SELECT n.* FROM unnest($2::bigint[], $3::bigint[]) WITH ORDINALITY u(p, pk, place)
       CROSS JOIN LATERAL (SELECT ${RECIPIENT.postgres} FROM deliveries d
         WHERE d.network = $1 AND d.primary_pos = u.p AND d.match_pk = u.pk OFFSET 0) n
