@@ -59,7 +59,7 @@ it.live("each asset has its own minimum, and a reorg loses a deposit of a token 
   Effect.gen(function* () {
     const { chain, edit, run, start, waitForDeposits } = yield* makeDepositService()
     edit("credit.ts", "tokens: [USDC],", fragment("predicate:"))
-    edit("credit.ts", "coin: false,", "")
+    edit("credit.ts", "coin: false,", "own: [],")
     edit("credit.ts", "to, asset, amount, event", 'to, asset ?? "native", amount, event')
     edit("credit.ts", "[customer, asset,", '[customer, asset ?? "native",')
     const first = yield* start
