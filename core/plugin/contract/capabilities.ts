@@ -209,11 +209,13 @@ export interface Ledgers {
   readonly exist: () => boolean
   /** Whether the feed is the ledger of a monitor. It gets each payment as soon as that is read. */
   readonly includeFeed: () => boolean
+  /** Whether the plugin's `ledgerDefault` applies, if the config does not state that key. */
+  readonly useDefault: () => boolean
 }
 
 /** @internal The ledgers of the network that a source reads for. A source that is built for a backtest or a lookup has none. */
 export const Ledgers = Context.Reference<Ledgers>("blockwatcher/Ledgers", {
-  defaultValue: () => ({ exist: () => false, includeFeed: () => false }),
+  defaultValue: () => ({ exist: () => false, includeFeed: () => false, useDefault: () => false }),
 })
 
 /** Another network that a selector reads. It must have the same plugin. */
@@ -416,6 +418,8 @@ export interface Guidance<Config, Selector> {
   readonly missingConsent?: (config: Config) => { readonly key: string; readonly action: string } | undefined
   /** @internal The keys of its config on whose presence presets depend. A watch inspects again when one is added or removed. */
   readonly presetKeys?: ReadonlyArray<string>
+  /** @internal The setting that is the default while `Ledgers.useDefault` holds. It costs requests, and `false` turns it off. */
+  readonly ledgerDefault?: { readonly key: string; readonly value: string | true }
   /** Words its events for people. Without it, a message lists the fields of the event. */
   readonly wording?: Wording<Config, Selector>
   /** Loads its presets. It runs only when they are asked for. Its sources then need `inspect`. */

@@ -26,6 +26,7 @@ export const PipelineEntity = defineEntity({
     caughtUp: p.integer().fieldName("caught_up").default(0),
     isHeld: p.integer().fieldName("is_held").default(0),
     resumedHead: p.bigint("number").fieldName("resumed_head").nullable(),
+    keepsReading: p.integer().fieldName("keeps_reading").default(0),
   },
 })
 

@@ -6,7 +6,7 @@ import { AnchorEntity, SourceRecordEntity } from "../entities/rows.ts"
 import type { Held, StorageError } from "../error.ts"
 import { NETWORK } from "../network-columns.ts"
 import { type History, type Lease, type NetworkProgress, NetworkRow, type Owner } from "../network-row.ts"
-import { type Database, type Queries, type Read, run, type Write } from "../queries.ts"
+import { all, type Database, type Queries, type Read, run, type Write } from "../queries.ts"
 import { insertedRows, sql } from "../sql.ts"
 
 /** A new start, if any, and the records that say where it comes from. */
@@ -40,6 +40,9 @@ export interface NetworkOperations {
   readonly checkpoint: (owner: Owner, cursor: Cursor) => Write<void>
   /** Records that the network has read all confirmed blocks once. From then on, changes of lists record its head. */
   readonly noteCaughtUp: (owner: Owner) => Write<void>
+  /** Whether the network had a payment monitor under 0.13.0 or an earlier release, and has not said since how it reads. */
+  readonly keepsReading: (network: string) => Read<boolean>
+  readonly endKeptReading: (owner: Owner) => Write<void>
   /** Pauses or resumes the network. The state survives restarts. */
   readonly pause: (owner: Owner, paused: boolean) => Write<void>
   /** Recorded hashes at or before a primary, newest first. */
@@ -59,6 +62,8 @@ const RECORD = rowOf({ key: r.key, value: r.value, cursor: cursorIn(r) })
 export const networkSql = {
   pipeline: sql`SELECT ${NETWORK} FROM pipelines WHERE network = $1`,
   setCaughtUp: sql`UPDATE pipelines SET caught_up = $2 WHERE network = $1 AND caught_up <> $2`,
+  keepsReading: sql`SELECT 1 FROM pipelines WHERE network = $1 AND keeps_reading = 1`,
+  endKeptReading: sql`UPDATE pipelines SET keeps_reading = 0 WHERE network = $1`,
   anchors: sql`SELECT ${ANCHOR} FROM anchors WHERE network = $1 AND primary_pos <= $2
     ORDER BY primary_pos DESC LIMIT $3`,
   records: sql`SELECT ${RECORD} FROM source_records
@@ -130,6 +135,16 @@ export const networkOperations = ({ read, write }: Database): Omit<NetworkOperat
     noteCaughtUp: (owner) =>
       write("noteCaughtUp", owner, function* ({ id }) {
         yield* run(networkSql.setCaughtUp, id, 1)
+      }),
+
+    keepsReading: (network) =>
+      read("keepsReading", function* () {
+        return (yield* all(networkSql.keepsReading, network)).length > 0
+      }),
+
+    endKeptReading: (owner) =>
+      write("endKeptReading", owner, function* ({ id }) {
+        yield* run(networkSql.endKeptReading, id)
       }),
 
     pipeline: (network) =>

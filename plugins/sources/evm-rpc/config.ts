@@ -68,8 +68,11 @@ export const Config = Schema.Struct({
     .pipe(orElse(1000))
     .annotateKey({ description: "The maximum number of blocks in one eth_getLogs request." }),
   requests_per_second: nodeFields.requests_per_second,
-  audit: Schema.optionalKey(Schema.Literal("receipts").annotate({ message: 'expected "receipts"' })).annotateKey({
-    description: "Compares logs with their blocks' receipts, to find those that a node omits.",
+  audit: Schema.optionalKey(
+    Schema.Literals(["receipts", false]).annotate({ message: 'expected "receipts" or false' }),
+  ).annotateKey({
+    description:
+      "Compares logs with their blocks' receipts, to find those that a node omits. By default, it is on while the network has a ledger.",
   }),
   trust_logs: Schema.optionalKey(Schema.Boolean).annotateKey({
     description:

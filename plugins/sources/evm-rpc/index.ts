@@ -120,6 +120,7 @@ export default SourcePlugin.make({
       ? { key: "abi_services", action: "send the addresses of contracts to Sourcify to look up their ABIs" }
       : undefined,
   presetKeys: ["safe_service"],
+  ledgerDefault: { key: "audit", value: "receipts" },
   wording: evmWording,
   testEvents: lazyTestEvents<Config, Selector>(() => import("./diagnostics/test-events/events.ts")),
   presets: Effect.promise(async () => (await import("./presets/presets.ts")).PRESETS),

@@ -87,6 +87,15 @@ const listType = (define: Define, name: string, subject: string, shape: Shape): 
   }
 }
 
+/** The enum for a choice of words that `false` turns off, or undefined for other members. No enum can have the value `false`. */
+const switchType = (define: Define, name: string, subject: string, members: ReadonlyArray<Shape>) => {
+  const values = members.flatMap((member): ReadonlyArray<unknown> => member.enum ?? [null])
+  const words = values.map((value) => (value === false ? "off" : value))
+  if (!values.includes(false) || values.length < 2 || !fitEnum(words)) return undefined
+  const type = define("enum", name, `The values of ${subject}.`, words)
+  return { type, note: "`off` is stored as `false`.", read: (value) => value !== "off" && value } satisfies InputType
+}
+
 /**
  * The input type for a shape. It is `JSON` wherever GraphQL would refuse a value that the plugin accepts.
  *
@@ -94,8 +103,10 @@ const listType = (define: Define, name: string, subject: string, shape: Shape): 
  * @param subject what their descriptions call the value
  */
 export const inputTypeOf = (define: Define, name: string, subject: string, shape: Shape): InputType => {
-  const [only, ...others] = membersOf(shape).filter(({ type }) => type !== "null")
-  if (only === undefined || others.length > 0) return described("JSON", shape)
+  const members = membersOf(shape).filter(({ type }) => type !== "null")
+  const [only, ...others] = members
+  if (only === undefined || others.length > 0)
+    return switchType(define, name, subject, members) ?? described("JSON", shape)
   const { type, enum: values } = only
   if (type === "object") return objectType(define, name, subject, only)
   if (type === "array") return listType(define, name, subject, only)

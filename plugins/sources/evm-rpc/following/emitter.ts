@@ -60,6 +60,7 @@ export const makeEmitter = (parts: FollowerParts) => {
     const from = next()
     const after = cursor
     code.noteLogs(read.logs)
+    audit?.expect(read.routing)
     const emitted = Effect.flatMap(sampler.addTo(read, after, headers, deferred), (batch) =>
       headFirst.emitting(() =>
         Effect.flatMap(

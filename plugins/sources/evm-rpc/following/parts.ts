@@ -97,7 +97,7 @@ export const makeParts = (given: RunParts, next: () => number, record: (id: Reco
   const headFirst = new HeadFirst(config, database, next)
   const reader = new DeferralReader(chain, sampler, factories)
   const deferrals = new Deferrals(chain, run, currentRouting, reader, background)
-  const audit = config.audit === undefined ? null : new ReceiptAudit(chain, config, currentRouting, deferrals)
+  const audit = config.audit === false ? null : new ReceiptAudit(chain, config, ledgers, currentRouting, deferrals)
   const auditPosition = new AuditPosition(run.resume)
   const ofHead = { confirmations, depths, poller, firstSeen, waitReports, headFirst }
   const ofBatches = { factories, past, currentRouting, sampler, deferrals, audit, auditPosition }

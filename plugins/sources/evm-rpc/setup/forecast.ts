@@ -112,9 +112,9 @@ export const forecast = Effect.fnUntraced(function* (
   const { traits } = yield* learnedOf(node)
   for (const [samples, routes] of bySamples)
     selectorCalls += samples * (callsPerSample(routes, traits) + (trusts ? SEARCH_CALLS : 0))
+  const isAudited = config.audit === undefined ? routing.hasPayments : config.audit === "receipts"
   return {
-    followingCalls:
-      polls * (typeof confirmations === "number" ? 1 : 2) + headers + (config.audit === undefined ? 0 : blocks),
+    followingCalls: polls * (typeof confirmations === "number" ? 1 : 2) + headers + (isAudited ? blocks : 0),
     selectorCalls,
     delayMs: (typeof confirmations === "number" ? confirmations : latest - confirmed) * blockMs,
     isUnconfirmed: confirmations === 0 && !LOCAL_CHAINS.has(config.chain_id),

@@ -187,6 +187,8 @@ export const recogniseEvm = Effect.fnUntraced(function* (written: string, purpos
       client,
     },
   )
+  // A public chain's audit can use a node that is added later. A local chain would keep the fault for good.
+  const cannotAudit = isLocal && lacksBlockReceipts
   const ask = (method: string) => Effect.orElseSucceed(call(Schema.Unknown, method), () => null)
   const oldHead = yield* oldHeadLimits(nodeHeadOf(chainId, ask, { number: height, timestamp: Number(head.timestamp) }))
   return {
@@ -200,8 +202,7 @@ export const recogniseEvm = Effect.fnUntraced(function* (written: string, purpos
       confirmations: wait.confirmations,
       start: "latest",
       poll_interval_ms: pollMs,
-      // A public chain's audit can use a node that is added later. A local chain would keep the fault for good.
-      ...(audits && !(isLocal && lacksBlockReceipts) && { audit: "receipts" }),
+      ...(audits && { audit: cannotAudit ? false : "receipts" }),
       ...(trustsLogs && { trust_logs: true }),
       ...(headFirst && { head_first: true }),
     },
@@ -216,7 +217,9 @@ export const recogniseEvm = Effect.fnUntraced(function* (written: string, purpos
         "Saves the calls that check the node's logs. A log that the node omits then goes unnoticed; balances and owners are still read.",
       head_first:
         "After a long stop, goes on at the head, and reads the gap later as far as the node serves it. Remove it if a ledger depends on this network.",
-      audit: `${nodesOmitLogs ? "This chain's nodes" : "Nodes"} can leave logs out, so they are compared with the receipts.`,
+      audit: cannotAudit
+        ? "This node serves no block receipts, so its logs cannot be compared with them."
+        : `${nodesOmitLogs ? "This chain's nodes" : "Nodes"} can leave logs out, so they are compared with the receipts.`,
     },
   } satisfies RecognisedNode
 })

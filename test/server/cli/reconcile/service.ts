@@ -313,6 +313,8 @@ export const makeEvmService = Effect.gen(function* () {
     start: 1,
     poll_interval_ms: 20,
     abi_services: false,
+    // It would repair the omissions that reconcile is to find.
+    audit: false,
   }
   const service = yield* makeService("evm-rpc", config, [ALICE, BOB].map(addressOf), () => chain.head.number)
   /** Mines a block with these amounts. An amount always has the same transaction, so that it can be mined again. */

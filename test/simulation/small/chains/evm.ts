@@ -172,7 +172,7 @@ export const startChain: StartChain = Effect.fnUntraced(function* (random, count
 
   return {
     plugin,
-    config: { chain_id: 1, max_block_range: random.pick([5, 1000]), ...(isAudited && { audit: "receipts" }) },
+    config: { chain_id: 1, max_block_range: random.pick([5, 1000]), audit: isAudited && "receipts" },
     selectors: Object.fromEntries(monitors.map((id) => [id, (countsPayments ? PAYING : SELECTORS)[id]])),
     overlaps: {
       ...(monitors.includes("token") && { one: { ...SELECTORS.token, args: { to: addressOf(FIRST_CUSTOMER) } } }),

@@ -7,6 +7,7 @@
  * Invariants:
  * - It only adds events and records, and only of the fork that was emitted.
  * - Every emitted block is audited, also after a restart (position.ts), or is reported as skipped.
+ * - Without `audit` in the config, it covers exactly the blocks that are emitted while the network has a ledger.
  * - A failing audit never holds up the network: if its queue is full, it gives up the oldest blocks.
  */
 import { Effect, Latch, Metric, Result } from "effect"
@@ -14,6 +15,7 @@ import {
   type Anchor,
   counted,
   type Cursor,
+  type Ledgers,
   type Skipped,
   type SourceRecord,
   type SourceRefused,
@@ -92,9 +94,10 @@ export class ReceiptAudit {
   readonly #chain: Chain
   readonly #nodes: Nodes
   readonly #config: Config
+  readonly #ledgers: Ledgers
   readonly #routing: Effect.Effect<Routing>
   readonly #deferrals: Deferrals
-  readonly #queue = new AuditQueue()
+  #queue = new AuditQueue()
   readonly #arrived = Latch.makeUnsafe(false)
   readonly #hasCapacity = Latch.makeUnsafe(true)
   /** Newly found children of factories, with the hashes of their blocks, until they are emitted. */
@@ -103,18 +106,29 @@ export class ReceiptAudit {
   readonly #skipped: Array<Skipped> = []
   /** How many blocks were audited since the last batch. */
   #unstored = 0
-  /** Whether a monitor read logs when the audit last looked. If that is outdated, the next run begins with the journal. */
-  #wantsLogs = true
+  /** Whether the audit was on, and a monitor read logs, when it last looked. */
+  #wantsLogs: boolean
   #highest = -1
   #failures = 0
   #error: string | null = null
 
-  constructor(chain: Chain, config: Config, routing: Effect.Effect<Routing>, deferrals: Deferrals) {
+  constructor(chain: Chain, config: Config, ledgers: Ledgers, routing: Effect.Effect<Routing>, deferrals: Deferrals) {
     this.#chain = chain
     this.#nodes = chain.nodes
     this.#config = config
     this.#routing = routing
     this.#deferrals = deferrals
+    this.#ledgers = ledgers
+    this.#wantsLogs = this.#isOn
+  }
+
+  get #isOn(): boolean {
+    return this.#config.audit === "receipts" || this.#ledgers.useDefault()
+  }
+
+  /** Notes with which monitors the next batch was read, so that it is stored together with the note that its audit is owed. */
+  expect(routing: Routing): void {
+    this.#wantsLogs = wantsLogs(routing) && this.#isOn
   }
 
   /** Queues the blocks that earlier runs have emitted and not audited. The anchors are theirs, newest first. */
@@ -124,7 +138,9 @@ export class ReceiptAudit {
     anchors: ReadonlyArray<Anchor>,
   ) {
     const routing = yield* this.#routing
-    if (!position.hasBegun && !wantsLogs(routing)) return
+    // Only an audit that the config asks for goes back to blocks that were emitted without it.
+    const goesBack = this.#config.audit === "receipts" && wantsLogs(routing)
+    if (!this.#isOn || !(position.hasBegun || goesBack)) return
     const first = position.firstOwed(anchors.at(-1)!)
     // The matches of blocks without anchors may be pruned, and would then look new.
     const from = Math.max(first, anchors.at(-1)!.primary)
@@ -150,7 +166,7 @@ export class ReceiptAudit {
 
   /** Why the audit is off; null while it runs. */
   get error(): string | null {
-    return this.#error
+    return this.#error !== null && this.#isOn ? this.#error : null
   }
 
   /** Completes when the queue has capacity, or at once if the audit is failing. */
@@ -166,7 +182,7 @@ export class ReceiptAudit {
 
   /** Queues an emitted batch. */
   add(read: ReadBatch, from: number, after: Cursor): Effect.Effect<void> {
-    this.#wantsLogs = wantsLogs(read.routing)
+    this.expect(read.routing)
     if (!this.#wantsLogs) return Effect.void
     this.#queue.add(emittedRange(read, from, after))
     this.#arrived.openUnsafe()
@@ -182,13 +198,14 @@ export class ReceiptAudit {
   /** Runs the audit. */
   readonly compare: Effect.Effect<never> = Effect.gen({ self: this }, function* () {
     for (;;) {
-      this.#wantsLogs = wantsLogs(yield* this.#routing)
+      this.expect(yield* this.#routing)
+      if (this.#queue.first !== undefined && !this.#isOn) this.#reset()
       // After a failure, go block by block to isolate the one that cannot be compared.
       const due = this.#queue.next(this.#failures === 0 ? AT_ONCE * REQUESTS : 1, this.#highest)
       // The blocks of an earlier run are compared by today's monitors, so without any they would pass unseen.
       const lacksMonitor = due?.piece.routing === null && !this.#wantsLogs
       if (lacksMonitor)
-        this.#error = `the audit waits at block ${due.from}, because no monitor of logs runs; enable or repair one, or remove audit`
+        this.#error = `the audit waits at block ${due.from}, because no monitor of logs runs; enable or repair one, or set audit: false`
       if (due === null || lacksMonitor) {
         this.#arrived.closeUnsafe()
         yield* this.#arrived.await
@@ -222,6 +239,15 @@ export class ReceiptAudit {
     }
   })
 
+  /** Forgets the blocks that are owed, because the network no longer has a ledger. */
+  #reset(): void {
+    this.#queue = new AuditQueue()
+    this.#made = []
+    this.#failures = 0
+    this.#error = null
+    this.#hasCapacity.openUnsafe()
+  }
+
   /** The nodes that may have receipts. */
   get #withReceipts(): ReadonlyArray<RpcNode> {
     return this.#nodes.list.filter(
@@ -233,7 +259,8 @@ export class ReceiptAudit {
   /** Waits while no node has block receipts. A single refusal is not reported. */
   readonly #waitForReceipts = Effect.fnUntraced(function* (this: ReceiptAudit) {
     if (this.#failures > 1 && this.#error === null) {
-      this.#error = "the audit is off: no node answers eth_getBlockReceipts; add one that does to urls, or remove audit"
+      this.#error =
+        "the audit is off: no node answers eth_getBlockReceipts; add one that does to urls, or set audit: false"
       yield* Effect.logWarning(this.#error)
     }
     yield* Effect.sleep(backoff(ASK_AGAIN_MS.first, ASK_AGAIN_MS.longest, this.#failures))

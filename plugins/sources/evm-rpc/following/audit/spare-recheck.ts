@@ -76,7 +76,7 @@ export const spareRecheck = (
   const { pending } = routing
   if (routing.logs.filters.length === 0 && routing.need === "nothing")
     return Stream.make({ to: request.to, batch: null, problem: null, pending })
-  const isAudited = config.audit !== undefined
+  const isAudited = config.audit === "receipts"
   const pace = new Pace()
   /**
    * The first block that is read with its header. The last blocks of a gap are, because a node may not have their logs

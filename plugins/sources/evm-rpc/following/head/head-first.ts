@@ -202,7 +202,7 @@ export const ledgerWarnings = (
 ): ReadonlyArray<string> => {
   const skips = config.head_first === true
   // The audit finds the logs that a node omits.
-  const trusts = trustsLogs(config, { hasPayments }) && config.audit === undefined
+  const trusts = trustsLogs(config, { hasPayments }) && config.audit !== "receipts"
   if (keepers === null || !(skips || trusts)) return []
   const keys = [...(skips ? ["head_first"] : []), ...(trusts ? ["trust_logs"] : [])].join(" and ")
   const otherwise = isDerived

@@ -3,12 +3,15 @@ import { Effect, Metric, Schema } from "effect"
 import { TestClock } from "effect/testing"
 import { Action, faults, Match, type SinkEvent } from "../../../../../core/index.ts"
 import type { SourcePlugin } from "../../../../../core/plugin/index.ts"
+import { restore } from "../../../../../core/storage/backup/restore.ts"
 import evmRpc from "../../../../../plugins/sources/evm-rpc/index.ts"
 import { SimulatedChain } from "../../../../../server/devnet/simulated/chain.ts"
 import { simulatedNode } from "../../../../../server/devnet/simulated/node.ts"
 import { addressOf, TRANSFER } from "../../../../../server/devnet/simulated/transfer.ts"
 import { databaseFile, networkNow, startProcess } from "../../../../support/runtime.ts"
 import { tickUntil } from "../../../../support/test-clock.ts"
+import { backUp, onSqlite, sql } from "../../../storage/backup/databases.ts"
+import { downgradeToMissedBlocks } from "../../../storage/downgrade.ts"
 
 const NOW = 1_790_000_000
 
@@ -19,7 +22,7 @@ export const ownMetrics = <A, E, R>(test: Effect.Effect<A, E, R>) =>
 
 /** Starts the service with its network. The sinks `ledger` and `alarm` and the action `credit` note their matches' blocks. */
 export const startService = Effect.fnUntraced(function* (plugin: SourcePlugin<any, any>, config: {}) {
-  const path = yield* databaseFile
+  let path = yield* databaseFile
   const got = { ledger: [] as Array<number>, alarm: [] as Array<number>, credit: [] as Array<number> }
   const sinks = (["ledger", "alarm"] as const).map((id) => ({
     id,
@@ -31,10 +34,18 @@ export const startService = Effect.fnUntraced(function* (plugin: SourcePlugin<an
     on: Match.of("deposits", Schema.Struct({ block: Schema.Struct({ number: Schema.Unknown }) })),
     run: ({ event }) => Effect.sync(() => void got.credit.push(blockOf(event.payload))),
   })
-  const start = startProcess(path, { plugins: [plugin], actions: [credit], resources: { sinks } })
+  const start = Effect.suspend(() => startProcess(path, { plugins: [plugin], actions: [credit], resources: { sinks } }))
   let running = yield* start
+  /** Stops the service, runs `meanwhile`, and starts it again. */
+  const restart = Effect.fnUntraced(function* <E = never, R = never>(meanwhile?: Effect.Effect<unknown, E, R>) {
+    yield* running.close
+    if (meanwhile !== undefined) yield* meanwhile
+    running = yield* start
+  })
   const putNetwork = (keys: {}) =>
-    running.resources.putNetwork({ id: "net", module: plugin.name, config: { ...config, ...keys } })
+    Effect.suspend(() =>
+      running.resources.putNetwork({ id: "net", module: plugin.name, config: { ...config, ...keys } }),
+    )
   yield* putNetwork({})
   const faultText = Effect.suspend(() => Effect.provideContext(faults, running.runtime)).pipe(
     Effect.map((all) => all.map(({ severity, cause, text }) => `${severity} ${cause}: ${text}`).join("\n")),
@@ -42,16 +53,21 @@ export const startService = Effect.fnUntraced(function* (plugin: SourcePlugin<an
   const network = Effect.suspend(() => networkNow(running.runtime, "net"))
   return {
     got,
-    path,
     putNetwork,
     faultText,
     resources: () => running.resources,
     checkpoint: Effect.map(network, ({ checkpoint }) => checkpoint?.cursor.primary ?? -1),
-    /** Stops the service, runs `meanwhile`, and starts it again. */
-    restart: Effect.fnUntraced(function* (meanwhile: Effect.Effect<unknown> = Effect.void) {
-      yield* Effect.andThen(running.close, meanwhile)
-      running = yield* start
-    }),
+    restart,
+    /** Restarts it on the tables of 0.13.0. */
+    upgrade: restart(Effect.sync(() => sql(path, ...downgradeToMissedBlocks("sqlite")))),
+    /** Restarts it on a new database, into which a backup was restored. */
+    moveByBackup: restart(
+      Effect.gen(function* () {
+        const file = yield* backUp(onSqlite(path))
+        path = yield* databaseFile
+        yield* restore(onSqlite(path), file, "move")
+      }),
+    ),
     untilGot: (who: keyof typeof got, count: number) =>
       tickUntil(`${who} has ${count} matches`, () => got[who].length >= count),
     untilRead: (block: number) =>
@@ -89,8 +105,10 @@ export const onEvm = Effect.fnUntraced(function* (config: {}) {
     ),
     /** Adds the monitor of deposits. Without sinks, the feed is its ledger. */
     addLedger: (...sinks: ReadonlyArray<string>) =>
-      service
-        .resources()
-        .putMonitor({ id: "deposits", network: "net", selector: { ...selector, include: ["payment"] }, sinks }),
+      Effect.suspend(() =>
+        service
+          .resources()
+          .putMonitor({ id: "deposits", network: "net", selector: { ...selector, include: ["payment"] }, sinks }),
+      ),
   }
 })

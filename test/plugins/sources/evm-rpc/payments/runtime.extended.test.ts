@@ -50,7 +50,7 @@ describe.each([
           for (const log of kept) log.logIndex = `0x${Number(log.logIndex) + shift}`
           return { result: kept }
         }
-        const config = { url: node.url, ...(repair === "the audit" && { audit: "receipts" }) }
+        const config = { url: node.url, ...(repair !== "the audit" && { audit: false }) }
         const watching = yield* watch(config, [monitor("deposits", PAYMENTS)])
         const { resources, reach, matches } = watching
         yield* reach(1)

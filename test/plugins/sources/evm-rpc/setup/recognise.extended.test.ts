@@ -87,7 +87,7 @@ describe("a new EVM network", () => {
   )
 
   it.effect.each([
-    { chainId: 31_337, audit: undefined },
+    { chainId: 31_337, audit: false },
     { chainId: 1, audit: "receipts" },
   ])("for deposits on chain $chainId gets the audit $audit if its node has no block receipts", ({ chainId, audit }) =>
     Effect.gen(function* () {

@@ -90,7 +90,15 @@ export const makeExchange = Effect.fnUntraced(function* (random: Choices, nodeCo
     yield* Effect.addFinalizer(() => wait(() => orm.close()))
     yield* wait(() => orm.schema.update({ safe: true }))
     const urls = nodes.map(({ url }) => url)
-    const config = { chain_id: 1, urls, start: firstBlock, confirmations: 0, abi_services: false, poll_interval_ms: 20 }
+    const config = {
+      chain_id: 1,
+      urls,
+      start: firstBlock,
+      confirmations: 0,
+      abi_services: false,
+      audit: false,
+      poll_interval_ms: 20,
+    }
     const runtime = yield* startRuntime({
       path: files.runtime,
       eventStore: Layer.orDie(EventStore.layer(orm)),
