@@ -83,7 +83,7 @@ interface Chains {
  * @param followed gives the chain that the nodes serve, once one of them has passed its check
  * @param mayUseSignatures whether the nodes' index of addresses may choose the blocks
  */
-export const makeChains = (nodes: Nodes, followed: () => string, mayUseSignatures: boolean): Chains => {
+export const makeChains = (nodes: Nodes, followed: () => string, mayUseSignatures: () => boolean): Chains => {
   const recent = new RecentBlocks()
   const head = makeHead(nodes)
   const giveWay = makeGiveWay()
@@ -143,7 +143,7 @@ export const makeChains = (nodes: Nodes, followed: () => string, mayUseSignature
     return {
       wallets,
       watched: Effect.fnUntraced(function* (range, earlier) {
-        if (few === null || (!mayUseSignatures && few.length > 0)) return null
+        if (few === null || (few.length > 0 && !mayUseSignatures())) return null
         const owned = yield* byIndex(findOwned(range, earlier))
         if (owned === null) return null
         const named = few.filter((address) => !owned.some((one) => one.address === address))

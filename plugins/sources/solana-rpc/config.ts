@@ -28,7 +28,8 @@ export const Config = Schema.Struct({
   start: startField(/^[1-9A-HJ-NP-Za-km-z]{32,44}$/),
   poll_interval_ms: pollIntervalField(1000),
   whole_blocks: Schema.optionalKey(Schema.Boolean).annotateKey({
-    description: "Reads every block, instead of asking the node's address index which blocks to read.",
+    description:
+      "Reads every block, instead of asking the node's address index which blocks to read. By default, it is on while the network has a ledger.",
   }),
 }).check(hasNodeUrl)
 export type Config = typeof Config.Type

@@ -25,8 +25,9 @@ export const forecast = (
   const slots = DAY / (slotMs ?? USUAL_SLOT_MS)
   const reads = Math.min(polls, slots)
   const { fewAddresses: few, wallets } = new Routing(interests)
+  const hasPayments = interests.some(({ selector }) => "include" in selector && selector.include?.includes("payment"))
   const selectorCalls =
-    few === null || config.whole_blocks === true
+    few === null || (config.whole_blocks ?? hasPayments)
       ? reads + slots
       : reads * (SIGNATURE_CALLS + few.length + wallets.size * WALLET_CALLS)
   return { followingCalls: polls, selectorCalls, delayMs: 0, isUnconfirmed: false }

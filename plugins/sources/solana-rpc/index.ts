@@ -50,6 +50,7 @@ export default SourcePlugin.make({
   watchedIn: (selector) => [Struct.omit(selector, ["trusted", "long_window"])],
   subjectsIn: ({ owner, account, address, mint }) => [owner ?? account ?? address ?? mint],
   warnings,
+  ledgerDefault: { key: "whole_blocks", value: true },
   paymentScopeOf,
   wording,
   testEvents: lazyTestEvents<Config, Selector>(() => import("./test-events.ts")),

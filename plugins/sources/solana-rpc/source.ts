@@ -1,5 +1,5 @@
 import { Effect, Stream } from "effect"
-import { noAnswers, type Source } from "../../../core/plugin/index.ts"
+import { Ledgers, noAnswers, type Source } from "../../../core/plugin/index.ts"
 import { measureBlockMs } from "../../shared/block-pace.ts"
 import { withBalances } from "../../shared/blocks/balances.ts"
 import { followBlocks } from "../../shared/blocks/follow.ts"
@@ -37,7 +37,8 @@ const EXPERIMENTAL =
 export const makeSource = Effect.fn("solana-rpc.make")(function* (config: Config) {
   const { followed, ...cluster } = chainCheck(config)
   const nodes = yield* connectNodes(config, dialect, cluster)
-  const { once, keeping, following } = makeChains(nodes, followed, config.whole_blocks !== true)
+  const ledgers = yield* Ledgers
+  const { once, keeping, following } = makeChains(nodes, followed, () => !(config.whole_blocks ?? ledgers.useDefault()))
 
   const check = yield* makeStartCheck
   /** The newest finalized slot. A block must confirm it, because a false head would skip every slot up to it. */
@@ -75,14 +76,14 @@ export const makeSource = Effect.fn("solana-rpc.make")(function* (config: Config
     // Only a change of a list comes with records.
     scan: (range) => {
       const usual = range.records === undefined ? once : keeping
-      const chain = range.thorough ? makeChains(nodes, followed, false).once : usual
+      const chain = range.thorough ? makeChains(nodes, followed, () => false).once : usual
       return scanBlocks(withBalances(chain, watchedFunds, range.answers ?? noAnswers), range)
     },
     // A new chain has kept no blocks, and a recheck should find what an index has left out.
     recheck: (request) =>
       Stream.suspend(() =>
         recheckBlocks(
-          withBalances(makeChains(nodes, followed, false).once, watchedFunds, request.answers ?? noAnswers),
+          withBalances(makeChains(nodes, followed, () => false).once, watchedFunds, request.answers ?? noAnswers),
           request,
         ),
       ),

@@ -81,7 +81,8 @@ export const startChain: StartChain = Effect.fnUntraced(function* (random, count
 
   return {
     plugin,
-    config: { chain: ledger.genesisHash },
+    // Its ledgers then also meet the node's index. A list makes them read whole blocks.
+    config: { chain: ledger.genesisHash, whole_blocks: false },
     selectors: { sol: COIN, ...(countsPayments && { token: TOKENS }) },
     overlaps: { account: { kind: "token_balance", account: addressOf("account 1 of customer 0"), direction: "in" } },
     urls: nodes.map(({ url }) => url),
