@@ -73,7 +73,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "Payments of {{ $labels.network }} wait, because no node reports which blocks are final."
-          description: "Add a node that reports the safe and finalized blocks, or set the network's confirmations to a number of blocks that lasts as long as its chain's finality. Nothing is lost meanwhile."
+          description: "Add a node that reports the safe and finalized blocks, or choose a number of blocks that lasts as long as the chain's finality. Set it as the confirmations of each ledger, and then of the network. Nothing is lost meanwhile."
 
       - alert: BlockwatcherConfirmationsUnknown
         expr: blockwatcher_trouble_start_time_seconds{cause="confirmations_unknown"}

@@ -26,11 +26,14 @@ export const startService = Effect.fnUntraced(function* (plugin: SourcePlugin<an
   const got = { ledger: [] as Array<number>, alarm: [] as Array<number>, credit: [] as Array<number> }
   const sinks = (["ledger", "alarm"] as const).map((id) => ({
     id,
+    // They rely on the network's wait alone.
+    confirmations: 0,
     deliver: (event: SinkEvent) =>
       Effect.sync(() => got[id].push(event.type === "match" ? blockOf(event.event) : Number.NaN)),
   }))
   const credit = Action.make({
     name: "credit",
+    confirmations: 0,
     on: Match.of("deposits", Schema.Struct({ block: Schema.Struct({ number: Schema.Unknown }) })),
     run: ({ event }) => Effect.sync(() => void got.credit.push(blockOf(event.payload))),
   })
