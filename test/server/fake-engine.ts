@@ -186,6 +186,7 @@ export class FakeEngine {
       silences: Effect.succeed([]),
       lists: Effect.succeed([]),
       leftovers: Effect.succeed([]),
+      hold: Effect.succeed(null),
       rechecks: Effect.succeed([]),
       backfills: Effect.succeed([]),
       strandedIncidents: Effect.succeed([]),
