@@ -6,6 +6,8 @@ export interface AnnouncedAction {
   /** The event types in its `on`, sorted. Former monitors are not among them. */
   readonly types: ReadonlyArray<string>
   readonly confirmations?: DeclaredConfirmations | undefined
+  /** Set if `confirmations` are 0 only by default. 0.13.0 and earlier releases did not announce it. */
+  readonly omitsConfirmations?: boolean | undefined
   readonly formerly?: ReadonlyArray<string> | undefined
   /** Set for an `Action.whileStanding`. */
   readonly standing?: boolean | undefined

@@ -49,10 +49,11 @@ export const makeDirectory = Effect.fnUntraced(function* (
 ) {
   yield* checkNames(declared, { service, retired })
   const actions = declared
-    .map(({ name, on, confirmations, formerly, standing }) => ({
+    .map(({ name, on, confirmations, omitsConfirmations, formerly, standing }) => ({
       name,
       types: on.map(typeOf).toSorted(),
       confirmations,
+      omitsConfirmations,
       formerly,
       standing,
     }))
@@ -112,6 +113,17 @@ const announceStop = ({ orm, database }: Pick<Store, "orm" | "database">, { hold
     Effect.ignore,
   )
 
+/**
+ * Deletes the announcement of a start that was refused. It would supersede the earlier release, so a network's owner would
+ * release waiting payments by the confirmations that were refused.
+ */
+const withdraw = ({ orm, database }: Pick<Store, "orm" | "database">, { holder }: Declaration) =>
+  Effect.tryPromise(() => deleteAnnouncement(sessionsOf(orm, database).any, holder, Number.MAX_SAFE_INTEGER)).pipe(
+    Effect.interruptible,
+    Effect.timeout(STOP_WAIT),
+    Effect.ignore,
+  )
+
 /** Opens the runtime's database until the scope closes, for a start whose event store is not open yet. */
 export const openEarly = Effect.gen(function* () {
   const { orm: open, database } = yield* Storage
@@ -133,7 +145,9 @@ export const announceEarly = Effect.fnUntraced(function* (directory: Directory) 
     yield* announce(store, directory)
   }).pipe(Effect.scoped)
   const { orm: open, database } = yield* Storage
-  const endFailedStart = Effect.flatMap(open(NO_ENTITIES), (orm) => announceStop({ orm, database }, directory.own))
+  const endFailedStart = Effect.flatMap(open(NO_ENTITIES), (orm) =>
+    (directory.isRefused ? withdraw : announceStop)({ orm, database }, directory.own),
+  )
   yield* Effect.addFinalizer(() =>
     directory.haveActionsStarted ? Effect.void : Effect.ignore(Effect.scoped(endFailedStart)),
   )

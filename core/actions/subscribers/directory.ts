@@ -30,6 +30,8 @@ export class Directory implements OtherProcesses {
   releases: OtherProcesses["releases"] = new Map()
   /** Whether the actions have started, whose stop then marks this process as stopped. */
   haveActionsStarted = false
+  /** Whether the program's resources were refused, so that its start has stored none of them. */
+  isRefused = false
   /** What the actions had subscribed to before this process announced itself. Only the runtime's directory has any. */
   earlier: ReadonlyArray<EarlierSubscriptions> = []
 

@@ -17,7 +17,9 @@ export interface EarlierSubscriptions {
   readonly names: ReadonlyArray<string>
   /** The monitors in its `on`. */
   readonly monitors: ReadonlyArray<string>
-  /** The monitors in its `on` that it has ever had. There are none if it is new or was retired, because it was owed nothing. */
+  /** The monitors in its `on` that it has ever had. */
+  readonly everHad: ReadonlyArray<string>
+  /** Like `everHad`, but there are none if it was retired, because it was owed nothing. */
   readonly familiar: ReadonlyArray<string>
   /** The monitors whose matches were stored for it just before the start. */
   readonly previous: ReadonlyArray<string>
@@ -40,19 +42,20 @@ export const noteResumedMonitors = Effect.fnUntraced(function* (
 ) {
   const ofMatches = own.actions.filter((action) => monitorsOf(action).length > 0)
   if (ofMatches.length === 0) return []
-  // Without any announcement nothing can return, and reading the past could scan all deliveries.
-  const past = before.actions.length === 0 ? [] : yield* store.read("read past subscriptions", readPastSubscribers)
+  const past = yield* store.read("read past subscriptions", readPastSubscribers)
   const earlier = ofMatches.map((action): EarlierSubscriptions => {
     const declaredNames = [action.name, ...(action.formerly ?? [])]
     const names = [...new Set(declaredNames.flatMap(before.namesOf))]
     const inForce = declaredNames.flatMap((name) => actionsNamed(before, name))
     const hasHad = (monitor: string) => past.some((row) => row.monitor === monitor && names.includes(row.action))
     const monitors = monitorsOf(action)
+    const everHad = monitors.filter(hasHad)
     return {
       action: action.name,
       names,
       monitors,
-      familiar: inForce.length === 0 ? [] : monitors.filter(hasHad),
+      everHad,
+      familiar: inForce.length === 0 ? [] : everHad,
       previous: [...new Set(inForce.flatMap(monitorsOf))].toSorted(),
     }
   })

@@ -227,7 +227,8 @@ export const checkDefinitions = Effect.fnUntraced(function* (
 
   // 7. Ledgers. A refused network or sink would give them flaws that the set does not have.
   if (refusals.all.length === 0 && origin.isTrial !== true) {
-    for (const { kind, id, problem } of newLedgerFlaws(context, { networks, sinks, monitors, routes }, isInSet)) {
+    const flaws = yield* newLedgerFlaws(context, { networks, sinks, monitors, routes }, isInSet)
+    for (const { kind, id, problem } of flaws) {
       const index = given[pluralOf(kind)]!.findIndex((input) => fieldOf(input, "id") === id)
       refusals.merge(kind, index, [problem])
     }

@@ -2,14 +2,18 @@
  * Finds the flaws of ledgers that a set of definitions introduces. A stored flaw is left alone, so that an upgrade stops no
  * ledger, and its monitor can still be edited. A disabled monitor counts too, because enabling it is not checked again.
  */
+import { Effect } from "effect"
+import { RuntimeDirectory } from "../../actions/subscribers/directory.ts"
 import type { Problem } from "../../model/problem.ts"
 import { levelsOf, type NetworkDefinition, type ResourceKind, type SinkDefinition } from "../../model/resource.ts"
 import type { RouteDefinition } from "../../model/routing.ts"
+import { matchType } from "../../storage/events.ts"
+import { Storage } from "../../storage/storage.ts"
 import type { Stored } from "../../storage/stored.ts"
 import { idOf, type MonitorEntry } from "../catalog/monitor-table.ts"
 import { makeRoutes } from "../catalog/routing.ts"
 import { actionsOf, reportsPayments } from "../warnings/counted-once.ts"
-import { type LedgerFlaw, ledgerFlawsOf, routedNow } from "../warnings/unsafe-ledgers.ts"
+import { type LedgerFlaw, ledgerFlawsOf, type RoutedMonitor, routedNow } from "../warnings/unsafe-ledgers.ts"
 import type { CheckContext } from "./context.ts"
 
 /** The definitions of a set that have passed the other checks. */
@@ -31,21 +35,35 @@ const definitionsById = <Definition extends { readonly id: string }>(
   stored: ReadonlyArray<{ readonly definition: Definition }>,
 ) => new Map(stored.map(({ definition }) => [definition.id, definition]))
 
-const flawsBefore = (context: CheckContext, id: string): ReadonlyArray<LedgerFlaw> => {
+type Actions = RoutedMonitor["actions"]
+
+/** Reads the actions that only other running processes have, as when one service watches the chain and another credits. */
+const readActionsElsewhere = Effect.gen(function* () {
+  const directory = yield* RuntimeDirectory
+  if (directory === undefined) return []
+  // This refreshes `directory.latest`.
+  yield* (yield* Storage).routing(directory)
+  const { own, latest } = directory
+  const ownNames = new Set(own.actions.flatMap(({ name }) => latest.namesOf(name)))
+  return latest.actions.filter(({ name, process }) => process.state === "running" && !ownNames.has(name))
+})
+
+const flawsBefore = (context: CheckContext, id: string, elsewhere: Actions): ReadonlyArray<LedgerFlaw> => {
   const { catalog, plugins, wasUnconfirmed = () => true } = context
   const entry = catalog.monitors.get(id)
   const monitor = entry && routedNow(context, entry)
   if (monitor === undefined) return []
   // The catalog already has the actions of the release that is starting.
-  return ledgerFlawsOf(plugins, { ...monitor, actions: monitor.actions.filter(({ name }) => wasUnconfirmed(name, id)) })
+  const own = monitor.actions.filter(({ name }) => wasUnconfirmed(name, id))
+  return ledgerFlawsOf(plugins, { ...monitor, actions: [...own, ...elsewhere] })
 }
 
 /** @param isInSet whether the set names a monitor, which is not so for one that was only compiled again */
-export const newLedgerFlaws = (
+export const newLedgerFlaws = Effect.fnUntraced(function* (
   context: CheckContext,
   change: Change,
   isInSet: (monitor: string) => boolean,
-): ReadonlyArray<Refusal> => {
+) {
   const { catalog, plugins, deletedMonitors } = context
   const [networks, sinks] = [definitionsById(change.networks), definitionsById(change.sinks)]
   const edited = new Set(change.monitors.map(idOf))
@@ -61,13 +79,18 @@ export const newLedgerFlaws = (
     routes.change(change.routes)
   }
 
-  const flawsAfter = (entry: MonitorEntry): ReadonlyArray<LedgerFlaw> => {
+  const flawsAfter = (entry: MonitorEntry, elsewhere: Actions): ReadonlyArray<LedgerFlaw> => {
     const { definition } = entry.stored
     const network = networks.get(definition.network) ?? catalog.networks.get(definition.network)?.definition
     if (network === undefined) return []
     const ids = new Set(levelsOf(definition).flatMap((level) => routes.of(level)))
     const reached = [...ids].flatMap((id) => sinks.get(id) ?? context.sinks.get(id)?.definition ?? [])
-    return ledgerFlawsOf(plugins, { entry, network, sinks: reached, actions: actionsOf(catalog, definition.id) })
+    return ledgerFlawsOf(plugins, {
+      entry,
+      network,
+      sinks: reached,
+      actions: [...actionsOf(catalog, definition.id), ...elsewhere],
+    })
   }
 
   const blame = ({ stored: { definition } }: MonitorEntry, { path, sink, text: message }: LedgerFlaw): Refusal => {
@@ -80,8 +103,10 @@ export const newLedgerFlaws = (
     return { kind: "sink", id: change.sinks[0]!.definition.id, problem }
   }
 
+  const announced = yield* readActionsElsewhere
   return entries.flatMap((entry) => {
-    const known = new Set(flawsBefore(context, idOf(entry)).map(({ key }) => key))
-    return flawsAfter(entry).flatMap((flaw) => (known.has(flaw.key) ? [] : blame(entry, flaw)))
+    const elsewhere = announced.filter(({ types }) => types.includes(matchType(idOf(entry))))
+    const known = new Set(flawsBefore(context, idOf(entry), elsewhere).map(({ key }) => key))
+    return flawsAfter(entry, elsewhere).flatMap((flaw) => (known.has(flaw.key) ? [] : blame(entry, flaw)))
   })
-}
+})

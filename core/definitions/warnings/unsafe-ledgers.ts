@@ -33,7 +33,7 @@ export interface RoutedMonitor {
   readonly entry: MonitorEntry
   readonly network: NetworkDefinition
   readonly sinks: ReadonlyArray<SinkDefinition>
-  readonly actions: ReturnType<typeof actionsOf>
+  readonly actions: ReadonlyArray<{ readonly name: string; readonly omitsConfirmations?: boolean | undefined }>
 }
 
 const BROKERS: ReadonlySet<string> = new Set(["amqp", "kafka", "nats"])

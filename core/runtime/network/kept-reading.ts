@@ -18,8 +18,9 @@ const untilDecided = Effect.gen(function* () {
   while (true) {
     const refreshed = condition.refreshed.next
     const definition = catalog.networks.get(network)?.definition
-    const setting = definition && plugins.source(definition.module)?.ledgerDefault
-    if (setting !== undefined && definition?.config[setting.key] !== undefined) return
+    const plugin = definition && plugins.source(definition.module)
+    const setting = plugin?.ledgerDefault
+    if (plugin !== undefined && (setting === undefined || definition?.config[setting.key] !== undefined)) return
     const hasOne = hasLedger(supervised, network)
     // The migration has marked every network with a payment monitor, even if that only has a gate and chats.
     if (!hasOne && catalog.totals.get(network)?.payments.size) return

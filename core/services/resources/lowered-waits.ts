@@ -18,19 +18,13 @@ import { reachingMonitorsOf } from "./other-programs.ts"
 const previousRelease = (directory: Directory, names: ReadonlyArray<string>): AnnouncedAction | undefined =>
   directory.predecessors.flatMap(({ actions }) => actions).find(({ name }) => names.includes(name))
 
-/**
- * Tells whether an action has had a monitor before this start, without confirmations of its own. A refused start is announced
- * too, so only an action's completed starts count, and any earlier wait of its own.
- */
+/** Tells whether an action has had a monitor before this start, and last ran without confirmations of its own. */
 export const wasUnconfirmed =
-  (directory: Directory | undefined) =>
+  (directory: Directory) =>
   (action: string, monitor: string): boolean => {
-    // Releases before 0.10.0 announced nothing.
-    if (directory === undefined || directory.predecessors.length === 0) return true
     const earlier = directory.earlier.find((one) => one.action === action)
-    if (!earlier?.familiar.includes(monitor)) return false
-    const announced = directory.predecessors.flatMap(({ actions }) => actions)
-    return announced.every(({ name, confirmations = 0 }) => !earlier.names.includes(name) || confirmations === 0)
+    if (!earlier?.everHad.includes(monitor)) return false
+    return (previousRelease(directory, earlier.names)?.confirmations ?? 0) === 0
   }
 
 /** Counts the matches of a network that wait for an action under any of its names. The warning also does without it. */

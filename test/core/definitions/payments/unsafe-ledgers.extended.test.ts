@@ -1,7 +1,7 @@
 /* A change that would let a ledger credit too early, or miss payments, is refused. What is stored runs on under a fault. */
 import { assert, describe, it } from "@effect/vitest"
-import { Effect } from "effect"
-import { Action, faults } from "../../../../core/index.ts"
+import { Effect, Schema } from "effect"
+import { Action, faults, Match } from "../../../../core/index.ts"
 import nats from "../../../../plugins/sinks/nats/index.ts"
 import { evmDeposits } from "../../../../plugins/sources/evm-rpc/index.ts"
 import { databaseFile } from "../../../support/runtime.ts"
@@ -107,7 +107,28 @@ describe("a ledger without confirmations of its own", () => {
         assert.include(yield* refusalWith(careful, credit("second")), 'action "second"')
         assert.include(yield* refusalWith(credit("credit")), 'action "credit"')
       }
+      // A network's owner would otherwise take the refused confirmations from there.
+      const announced = sql(path, "select type from blockwatcher_known_actions where type like '%\"confirmations\":0%'")
+      assert.isEmpty(announced)
       assert.isNull(yield* refusalWith(careful))
+    }),
+  )
+
+  it.live(
+    "is refused if one service watches the chain and another credits, whichever of them brings it about",
+    scenario(function* ({ start, eth, customers }) {
+      const path = yield* databaseFile
+      const monitors = [tokenDeposits({}, { id: "eth-customers-tokens", sinks: ["actions"] })]
+      const resources = { networks: [eth(BASE)], lists: [customers], monitors }
+      const web = yield* start({ path, service: "web", resources })
+      const on = Match.of("eth-customers-tokens", Schema.Unknown)
+      const actions = [Action.make({ name: "credit", on, run: () => Effect.void })]
+      const startWorker = start({ path, service: "worker", actions }, { reads: true })
+      assert.match((yield* refusalOf(Effect.scoped(startWorker))) ?? "", TOO_EARLY)
+
+      yield* web.resources.putNetwork(eth({ ...BASE, confirmations: "finalized" }))
+      yield* startWorker
+      assert.match((yield* refusalOf(web.resources.putNetwork(eth(BASE)))) ?? "", TOO_EARLY)
     }),
   )
 
