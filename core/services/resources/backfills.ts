@@ -2,6 +2,7 @@ import { Effect, Result, Struct } from "effect"
 import { formatTime } from "../../base/format.ts"
 import type { MonitorEntry } from "../../definitions/catalog/catalog.ts"
 import { Conflict, NotFound, Refused } from "../../definitions/error.ts"
+import { ledgerFlawsOf, routedNow } from "../../definitions/warnings/unsafe-ledgers.ts"
 import { type Problem, problemsText } from "../../model/problem.ts"
 import type { StorageError } from "../../storage/error.ts"
 import { OUTBOX_SINK } from "../../storage/events.ts"
@@ -158,6 +159,17 @@ export const makeBackfillCommands = Effect.gen(function* () {
     return problems
   }
 
+  /** The flaws of ledgers that a backfill's sinks would have, if the monitor does not already send to them. */
+  const ledgerProblems = (entry: MonitorEntry, { sinks: ids = [] }: ResolvedOptions): ReadonlyArray<Problem> => {
+    const monitor = routedNow(engine, entry)
+    if (monitor === undefined) return []
+    const further = ids.filter((id) => !monitor.sinks.some((sink) => sink.id === id))
+    const sinks = further.flatMap((id) => engine.sinks.get(id)?.definition ?? [])
+    return ledgerFlawsOf(plugins, { ...monitor, sinks })
+      .filter(({ sink }) => sink !== undefined)
+      .map(({ sink, text }) => ({ path: `sinks[${ids.indexOf(sink!)}]`, message: text }))
+  }
+
   /** Turns dates and durations into blocks. That asks the nodes, so it must not hold up other changes. */
   const resolve = Effect.fnUntraced(function* (id: string, options: BackfillOptions) {
     const { from, since, until, last } = options
@@ -173,14 +185,15 @@ export const makeBackfillCommands = Effect.gen(function* () {
   })
 
   const start = Effect.fnUntraced(function* (id: string, options: ResolvedOptions) {
-    const { stored: monitor, active } = yield* known(id)
+    const entry = yield* known(id)
+    const { stored: monitor, active } = entry
     const { network, enabled } = monitor.definition
     const refuse = (why: string) => new Conflict({ reason: `monitor "${id}" cannot be backfilled: ${why}` })
     const progress = (yield* storage.monitorProgress([network])).find((one) => one.id === id)
     const position = (yield* storage.pipeline(network))?.committed ?? null
     // Until the monitor takes effect, the network may get further.
     const last = progress?.effectiveFrom == null || position === null ? Number.MAX_SAFE_INTEGER : position.primary
-    const problems = problemsOf(options, last)
+    const problems = [...problemsOf(options, last), ...ledgerProblems(entry, options)]
     if (problems.length > 0) return yield* new Refused({ resource: "the backfill", problems })
     if (!enabled) return yield* refuse("it is disabled; enable it first")
     if (Result.isFailure(active)) return yield* refuse(problemsText(active.failure))

@@ -53,7 +53,7 @@ describe("a ledger without confirmations of its own", () => {
   )
 
   it.live(
-    "is refused whether a monitor, a sink or a route brings it about, but a log or an alarm is not",
+    "is refused whether a monitor, a sink, a route or a backfill brings it about, but a log or an alarm is not",
     scenario(function* ({ start, sound, eth, ledger }) {
       const sinks = [
         { ...ledger, confirmations: "finalized" },
@@ -67,6 +67,7 @@ describe("a ledger without confirmations of its own", () => {
         resources.putMonitor(tokenDeposits({}, toBoth)),
         resources.putMonitor(tokenDeposits({}, { ...toBoth, enabled: false })),
         resources.putRoute({ id: "all", match: {}, sinks: ["hasty"] }),
+        resources.backfillMonitor("deposits", { from: 1, sinks: ["hasty"] }),
       ])
         assert.match((yield* refusalOf(change)) ?? "", TOO_EARLY)
 
