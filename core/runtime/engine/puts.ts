@@ -18,6 +18,7 @@ import type { StaleResources, StorageError } from "../../storage/error.ts"
 import { deletionsOf, type SeedRecord } from "../../storage/stored.ts"
 import { apply, type EngineParts, reopenedBy } from "./apply.ts"
 import { coverageStartsOf } from "./coverage-starts.ts"
+import { networksWithHandover } from "./handovers.ts"
 import type { Writer } from "./writer.ts"
 
 /**
@@ -109,7 +110,8 @@ export const put = Effect.fnUntraced(function* <E>(
   const affected = yield* guard((closed) => {
     // Neither network of a move may read on between its judgement and the commit.
     const ofMoves = arrivals.flatMap(({ leaves, network }) => (leaves.length === 0 ? [] : [...leaves, network.id]))
-    const stopped = [...new Set(ofMoves).difference(new Set(closed))]
+    const ofHandovers = networksWithHandover(catalog, set.monitors, deleted.monitor)
+    const stopped = [...new Set([...ofMoves, ...ofHandovers]).difference(new Set(closed))]
     const change = [...new Set(reenabled)].reduce(
       (inner, network) => supervisors.get(network)?.reenableMonitors(inner) ?? inner,
       take([...closed, ...stopped]),

@@ -20,6 +20,7 @@ import { logWarnings } from "../../definitions/warnings/warnings.ts"
 import { Conflict } from "../../definitions/error.ts"
 import { differenceOf } from "../../definitions/catalog/resource-sync.ts"
 import { apply, type EngineParts, failedSinks, reopenedBy, retry } from "./apply.ts"
+import { networksWithHandover } from "./handovers.ts"
 import { keepWaits } from "./kept-waits.ts"
 import { readSubscribers } from "./stand-in.ts"
 
@@ -93,11 +94,18 @@ export const makeWriter = Effect.fnUntraced(function* (parts: EngineParts) {
     catalog.seeds.update(update)
     const failed = failedSinks(parts)
     const { deleted, ...changed } = yield* differenceOf(parts, update)
-    const reopened = yield* reopenedBy(parts, changed.sinks)
+    const closed = networksWithHandover(catalog, changed.monitors, deleted.monitor)
+    const reopened = (yield* reopenedBy(parts, changed.sinks)).map((networks) =>
+      networks.filter((id) => !closed.includes(id)),
+    )
     yield* keepWaits(parts, changed.networks)
     const usedGoneSinks = [...deleted.sink].flatMap((id) => catalog.networksOfSink(id))
     // The deleted networks and sinks still run here, so they are removed only after their drains.
-    const affected = yield* apply(parts, { ...changed, reopened, deleted: { ...deleted, network: [], sink: [] } })
+    const affected = yield* withoutPipeline(
+      closed,
+      apply(parts, { ...changed, reopened, deleted: { ...deleted, network: [], sink: [] } }),
+      { drains: true },
+    )
     deletedElsewhere = [...deleted.network.intersection(catalog.deleting)]
     for (const id of deleted.network.difference(catalog.deleting)) {
       yield* supervisors.stop(id, "leave")
