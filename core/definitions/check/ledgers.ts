@@ -58,7 +58,11 @@ const flawsBefore = (context: CheckContext, id: string, elsewhere: Actions): Rea
   return ledgerFlawsOf(plugins, { ...monitor, actions: [...own, ...elsewhere] })
 }
 
-/** @param isInSet whether the set names a monitor, which is not so for one that was only compiled again */
+/**
+ * Finds the flaws that ledgers have after a change and did not have before it, each with the definition to refuse.
+ *
+ * @param isInSet whether the set names a monitor, which is not so for one that was only compiled again
+ */
 export const newLedgerFlaws = Effect.fnUntraced(function* (
   context: CheckContext,
   change: Change,

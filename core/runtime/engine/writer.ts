@@ -95,6 +95,7 @@ export const makeWriter = Effect.fnUntraced(function* (parts: EngineParts) {
     const failed = failedSinks(parts)
     const { deleted, ...changed } = yield* differenceOf(parts, update)
     const closed = networksWithHandover(catalog, changed.monitors, deleted.monitor)
+    // A pipeline that is already closed for a handover cannot be closed again for a sink.
     const reopened = (yield* reopenedBy(parts, changed.sinks)).map((networks) =>
       networks.filter((id) => !closed.includes(id)),
     )

@@ -159,7 +159,7 @@ export const makeBackfillCommands = Effect.gen(function* () {
     return problems
   }
 
-  /** The flaws of ledgers that a backfill's sinks would have, if the monitor does not already send to them. */
+  /** Applies the rules for ledgers to those of a backfill's sinks that the monitor does not send to, which no put has checked. */
   const ledgerProblems = (entry: MonitorEntry, { sinks: ids = [] }: ResolvedOptions): ReadonlyArray<Problem> => {
     const monitor = routedNow(engine, entry)
     if (monitor === undefined) return []
