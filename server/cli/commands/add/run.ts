@@ -11,6 +11,7 @@ import { canAsk, readSettings } from "../../terminal/questions.ts"
 import { table } from "../../terminal/table.ts"
 import { refused } from "../backtest/monitor-file.ts"
 import { watchesIn } from "../watch/file.ts"
+import { checkLedgers } from "./check-ledgers.ts"
 import { type Choice, chooseNamed, chooseSuggested } from "./choose.ts"
 import { existingIn } from "./existing.ts"
 import { type Chosen, coverage, findings, keptFiles, unrouted } from "./report.ts"
@@ -93,6 +94,7 @@ export const runAdd = Effect.fnUntraced(
       : yield* chooseSuggested(choice, options.yes, values)
     if (options.set.length > 0) yield* refuseIneffective(seeds, chosen)
     yield* refuseDropping(choice, chosen)
+    yield* checkLedgers(directory, chosen.monitors)
     const command = [
       `npx blockwatcher add ${shellWord(inspection.address)}`,
       ...(Option.isSome(options.network) ? [`--network ${network}`] : []),

@@ -35,7 +35,12 @@ it.live.each(["alerts", "deposits"])(
       yield* writeFiles(cwd, { "my-seeds/lists/customers.json": { id: "customers", values: [] } })
       const add = `add ${token} --preset deposits --set payments=true --set list=customers --set own=[] --yes`
       if (purpose === "deposits") yield* succeed(add)
-      else assert.match((yield* run(cwd, ...add.split(" "))).text, /confirmations:\s+"finalized"/)
+      else {
+        const refusal = yield* run(cwd, ...add.split(" "))
+        assert.strictEqual(refusal.code, 1)
+        assert.match(refusal.text, /confirmations:\s+"finalized"/)
+        yield* succeed(`add ${token} --preset deposits --set payments=false --set list=customers --yes`)
+      }
       yield* succeed(`watch ${token}`)
       assert.notMatch(yield* succeed("check --strict"), /payment/)
     }),
