@@ -121,7 +121,12 @@ const withdraw = ({ orm, database }: Pick<Store, "orm" | "database">, { holder }
   Effect.tryPromise(() => deleteAnnouncement(sessionsOf(orm, database).any, holder, Number.MAX_SAFE_INTEGER)).pipe(
     Effect.interruptible,
     Effect.timeout(STOP_WAIT),
-    Effect.ignore,
+    Effect.catch((cause) =>
+      Effect.logError(
+        "the actions of this refused start stay announced, so payments may be released by their confirmations; start the earlier or a corrected release now",
+        cause,
+      ),
+    ),
   )
 
 /** Opens the runtime's database until the scope closes, for a start whose event store is not open yet. */

@@ -61,6 +61,13 @@ export class Directory implements OtherProcesses {
     return this.latest.retired
   }
 
+  /** The actions in `latest` that this process does not have under any name. */
+  get foreignActions(): Subscriptions["actions"] {
+    const { actions, namesOf } = this.latest
+    const ownNames = new Set(this.own.actions.flatMap(({ name }) => namesOf(name)))
+    return actions.filter(({ name }) => !ownNames.has(name))
+  }
+
   /** Reads the announcements of the other processes. */
   *announcements(): Queries<ReadonlyArray<Announcement>> {
     let rows = yield* all<AnnouncementRow>(announcementSql.announcedProcesses)

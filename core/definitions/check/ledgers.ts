@@ -43,9 +43,7 @@ const readActionsElsewhere = Effect.gen(function* () {
   if (directory === undefined) return []
   // This refreshes `directory.latest`.
   yield* (yield* Storage).routing(directory)
-  const { own, latest } = directory
-  const ownNames = new Set(own.actions.flatMap(({ name }) => latest.namesOf(name)))
-  return latest.actions.filter(({ name, process }) => process.state === "running" && !ownNames.has(name))
+  return directory.foreignActions.filter(({ process }) => process.state === "running")
 })
 
 const flawsBefore = (context: CheckContext, id: string, elsewhere: Actions): ReadonlyArray<LedgerFlaw> => {

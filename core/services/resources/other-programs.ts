@@ -26,11 +26,10 @@ export const readOtherActions = Effect.gen(function* () {
   // This refreshes `directory.latest`.
   yield* (yield* Storage).routing(directory)
   const { own, latest } = directory
-  const ownNames = new Set(own.actions.flatMap(({ name }) => latest.namesOf(name)))
   const retired = new Set(own.retired?.flatMap(latest.namesOf))
   // An action that this program retires may have moved to another service.
-  return latest.actions
-    .filter(({ name, process }) => !ownNames.has(name) && (!retired.has(name) || isOutsideServiceOf(process, own)))
+  return directory.foreignActions
+    .filter(({ name, process }) => !retired.has(name) || isOutsideServiceOf(process, own))
     .flatMap(({ name, types, process }) =>
       reachingMonitorsOf(catalog, types).map((monitor): OtherAction => ({
         name,
