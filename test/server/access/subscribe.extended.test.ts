@@ -13,7 +13,15 @@ import { launchBrowser } from "../../support/browser.ts"
 import { graphql, graphqlData, subscribe, webSocketClient } from "../../support/graphql.ts"
 import { listen } from "../../support/listen.ts"
 import { waitForCheckpoint } from "../../support/network.ts"
-import { databaseFile, resourcesOf, type Runtime, startOver, startRuntime } from "../../support/runtime.ts"
+import {
+  databaseFile,
+  openStorage,
+  resourcesOf,
+  runOver,
+  startOver,
+  startRuntime,
+  type Runtime,
+} from "../../support/runtime.ts"
 import { transfer } from "../../support/scripted-network.ts"
 import { ScriptedFeed, scriptedSource } from "../../support/scripted-source.ts"
 import { wait, waitFor, waitUntil } from "../../support/wait.ts"
@@ -174,8 +182,9 @@ describe("a token with the scope subscribe", () => {
           yield* pay(3)
         }),
       )
-      // No network runs, so that every write would be the token's.
-      const runtime = yield* startRuntime({ ...optionsOf(new ScriptedFeed()), path, startAfter: Effect.never })
+      // No network runs and no sign of life is renewed, so that every write would be the token's.
+      const storage = { ...(yield* openStorage(path)), renewSign: () => Effect.void }
+      const runtime = yield* runOver(storage, { ...optionsOf(new ScriptedFeed()), startAfter: Effect.never })
       const url = yield* serveOn(runtime)
       const database = new DatabaseSync(path, { readOnly: true })
       yield* Effect.addFinalizer(() => Effect.sync(() => database.close()))
