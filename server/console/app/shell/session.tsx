@@ -37,7 +37,8 @@ const linkProblem = new Store<string | null>(null)
 
 const readWithNewToken = () => {
   linkProblem.set(null)
-  void queryClient.invalidateQueries({ queryKey: CALLER })
+  // An invalidation would keep a first request that is still on its way, although it was sent without the token.
+  void queryClient.cancelQueries({ queryKey: CALLER }).then(() => queryClient.invalidateQueries({ queryKey: CALLER }))
   void refresh()
 }
 
