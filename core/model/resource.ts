@@ -159,5 +159,5 @@ export type ListDefinition = typeof ListDefinition.Type
 export const FUNCTION_SINK_PREFIX = "host:"
 
 /** Whether a monitor's selector asks for the field `payment` in the way of the built-in sources. It needs no plugin. */
-export const asksForPayment = ({ selector: { include } }: MonitorDefinition): boolean =>
+export const asksForPayment = ({ selector: { include } }: Pick<MonitorDefinition, "selector">): boolean =>
   Array.isArray(include) && include.includes("payment")

@@ -1,13 +1,11 @@
 import { Context, Effect } from "effect"
 import { Seeds } from "../../../../core/index.ts"
+import { asksForPayment } from "../../../../core/model/resource.ts"
 import { SkipsSecrets } from "../../../../core/plugin/secrets.ts"
 import type { PlacedMonitor } from "../../../../core/services/presets/offers/existing.ts"
 import { readDirectory } from "../../../seeds/directory.ts"
 import { offlineEngine } from "../../runtime/offline.ts"
 import { refused } from "../backtest/monitor-file.ts"
-
-const includesPayment = ({ definition: { selector } }: PlacedMonitor): boolean =>
-  Array.isArray(selector["include"]) && selector["include"].includes("payment")
 
 /**
  * Fails if a server would refuse the new monitors of payments, as when their ledger waits for no confirmations. That depends
@@ -16,7 +14,7 @@ const includesPayment = ({ definition: { selector } }: PlacedMonitor): boolean =
 export const checkLedgers = Effect.fnUntraced(
   function* (directory: string, monitors: ReadonlyArray<PlacedMonitor>) {
     const added = monitors
-      .filter((monitor) => monitor.state === "new" && includesPayment(monitor))
+      .filter(({ state, definition }) => state === "new" && asksForPayment(definition))
       .map(({ definition }) => ({
         kind: "monitor" as const,
         path: `monitors/${definition.id}.yaml`,
