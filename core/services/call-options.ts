@@ -62,7 +62,7 @@ const CHECKED = {
     list: [{ ...LETTERS, first: true, after: true }],
     groups: [LETTERS],
     replay: [null, { sendUnjudged: true }],
-    replayAll: [LETTERS, null, null, { sendUnjudged: true }],
+    replayAll: [LETTERS, null, null, { sendUnjudged: true, recipient: true, paymentId: true }],
     discardAll: [LETTERS, { all: true, first: true, until: true }],
   },
   actions: {

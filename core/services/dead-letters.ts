@@ -6,6 +6,7 @@ import type { DiscardOptions, ReplayCounts, ReplayOptions } from "./dead-letters
 import type { Engine } from "../runtime/engine/engine.ts"
 import type { Conflict, InvalidPosition, NotFound, NotReplayable } from "../definitions/error.ts"
 import type { LetterSelection } from "../history/replays/selection.ts"
+import type { SetAsideCode } from "../model/set-aside.ts"
 
 export type { DiscardOptions, LetterFilter, LetterSelection, NoReplay, ReplayCounts, ReplayOptions }
 
@@ -18,6 +19,8 @@ export interface DeadLetter extends Omit<DeadLetterRow, "cause" | "autoReplay"> 
   readonly whyNot: NoReplay | "CONFLICT" | null
   /** What discarding it would lose. It is set for a retraction whose match is not back on the chain. */
   readonly warning?: string
+  /** Set for a payment that is set aside. Only `replay`, or a `replayAll` that names the payment or its recipient, sends it. */
+  readonly setAside?: { readonly code: SetAsideCode; readonly paymentId: string }
 }
 
 /** A page of dead letters, oldest first, as `DeadLetters.list` returns it. */
@@ -46,7 +49,7 @@ export interface DeadLettersRequest extends LetterSelection {
 
 /** How a replay ended. */
 export interface DeadLetterReplay {
-  /** Whether it was delivered. An unjudged event that turns out to match is only queued, like a new match. */
+  /** Whether it was delivered. A payment that was set aside, or an unjudged event that matches, is only queued. */
   readonly delivered: boolean
   /** The updated dead letter, if the replay failed. */
   readonly deadLetter: DeadLetter | null
@@ -99,6 +102,9 @@ export class DeadLetters extends Context.Service<
      * monitor now matches something else. An `absence` gate ignores it. An `edge` gate sends it as a plain match, unless the
      * monitor is unchanged and the key's alert is firing.
      *
+     * A payment that is set aside goes to all ledgers of its monitor and to the feed, like a new match. If a move has set it
+     * aside for another monitor too, it is discarded there.
+     *
      * A replay ignores the sink's `throttle` and `aggregate`. It keeps the delivery id, so a receiver that caches responses
      * must add the header `blockwatcher-attempt` to its key. If a crash interrupts it, the dead letter remains, although the
      * match may have arrived.
@@ -111,7 +117,8 @@ export class DeadLetters extends Context.Service<
      * Replays a network's oldest `first` dead letters (clamped to 1 to 10,000) after the cursor `after`. Those that
      * cannot be sent now are skipped and do not count towards `first`. If a sink turns out to be down, its remaining
      * ones are skipped too. Without `network`, the networks take turns, and one that cannot replay now is skipped.
-     * An event on which a read, the predicate or the gate failed is judged anew, and sent only if it matches.
+     * An event on which a read, the predicate or the gate failed is judged anew, and sent only if it matches. Payments that are
+     * set aside are skipped, unless the options name them.
      *
      * @example
      * ```ts
@@ -136,6 +143,8 @@ export class DeadLetters extends Context.Service<
     /**
      * Discards a dead letter without sending it. The sink still gets any later retraction of its match. Read its `warning`
      * first: a discarded retraction can leave a deposit credited, which only the log then says.
+     *
+     * A payment that is set aside is discarded for good, for all ledgers of its monitor. Whoever has it gets its retraction.
      */
     readonly discard: (id: string) => Change<void>
     /** Discards the selected dead letters, and returns how many. */

@@ -37,7 +37,8 @@ export interface RowCounts {
   readonly published: number
 }
 
-const isPublished = ({ failure, isUnsilenced }: NewMatch): boolean => failure === undefined && isUnsilenced !== true
+const isPublished = ({ failure, setAside, isUnsilenced }: NewMatch): boolean =>
+  failure === undefined && setAside === undefined && isUnsilenced !== true
 
 export const countRows = (emissions: ReadonlyArray<Emission>): RowCounts => {
   let match = 0
@@ -50,6 +51,9 @@ export const countRows = (emissions: ReadonlyArray<Emission>): RowCounts => {
     delivery += members.length * (sinks.length + (first.match.silenced?.length ?? 0))
     if (isPublished(first.match)) published += members.length
     if (first.match.failure !== undefined) died += sinks.length
+    if (first.match.setAside === undefined) continue
+    delivery += first.match.setAside.ledgers.length
+    died += first.match.setAside.ledgers.length
   }
   return { match, delivery, died, published }
 }
@@ -120,6 +124,23 @@ export const rowsOf = (
         deliveries.push({ seq, sink, pk, cursor, state: "silenced", slot: false, digest: emission, dead: null })
         silenced.push({ seq, sink, pk, cursor, match, life, gateKey })
       }
+    }
+    const { setAside, monitor, cursor: at } = members[0]!.match
+    for (const sink of setAside?.ledgers ?? NONE) {
+      const pk = members[0]!.pk ?? matches[first]!.pk
+      const dead = { died: next.died(), monitor }
+      const { reason } = setAside!
+      deliveries.push({
+        seq: next.delivery(),
+        sink,
+        pk,
+        cursor: at,
+        state: "dead",
+        slot: false,
+        digest: null,
+        dead,
+        reason,
+      })
     }
     for (const sink of sinks) {
       const isOutbox = goesToOutbox(sink, terms)

@@ -2,7 +2,10 @@
  * The reason of a dead letter is a stored format, `CLASS: SUMMARY: DETAIL`. Releases have written it, and the triggers of
  * migration 0016 group dead letters by its first two parts. Only this file writes and reads it, and its words cannot change.
  */
+import { SET_ASIDE_REASONS, type SetAsideCode } from "../model/set-aside.ts"
 import type { DeadCause } from "./dead-letter.ts"
+
+const SET_ASIDE = "set aside: "
 
 export const letterReason = {
   transient: (why: string) => `transient: ${why}`,
@@ -15,6 +18,17 @@ export const letterReason = {
   sink_missing: (sink: string) => `permanent: sink ${sink} does not exist`,
   predicate: (why: string) => `permanent: predicate: ${why}`,
   gate: (why: string) => `permanent: gate: ${why}`,
+  set_aside: (code: SetAsideCode, paymentId: string, why: string = SET_ASIDE_REASONS[code]) =>
+    `${SET_ASIDE}${code}: payment ${paymentId}: ${why}`,
+}
+
+/** The SQL condition that a delivery's reason is that of a payment which is or was set aside. */
+export const isSetAsideSql = (reason: string): string => `coalesce(${reason}, '') LIKE '${SET_ASIDE}%'`
+
+/** The code and the payment in the reason of a dead letter, or undefined unless it is a payment that is set aside. */
+export const setAsideIn = (reason: string): { readonly code: SetAsideCode; readonly paymentId: string } | undefined => {
+  const [, code, paymentId] = /^set aside: (\w+): payment (.*): /s.exec(reason) ?? []
+  return code === undefined ? undefined : { code: code as SetAsideCode, paymentId: paymentId! }
 }
 
 /**
@@ -37,6 +51,7 @@ export const summaryOfReason = (reason: string): string => {
 const CODES = [
   ["sink_down", /^transient: sink down/],
   ["behind_retraction", /^\w+: a retraction that must be sent first/],
+  ["set_aside", /^set aside/],
   ["transient", /^transient/],
   ["rate_limited", /^rate_limited/],
   ["too_large", /^permanent: too large/],

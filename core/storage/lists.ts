@@ -32,23 +32,27 @@ export const hasStaleList = async (em: EntityManager, { lists = [] }: ResourceCh
   return false
 }
 
+/** The `min_head` of a new mark on the network `p`: -1 if it is not reading, or is reading history. */
+const MIN_HEAD = "CASE WHEN p.caught_up = 1 AND p.paused = 0 AND p.is_held = 0 THEN NULL ELSE CAST(? AS bigint) END"
+
 /**
  * Marks new entries on a network, so that they count from what it has not committed. In a primary that is partly
- * committed, both the added and the removed values count. A network that has never caught up is reading history, so it
- * gets no `changed_at`, and records no head.
+ * committed, both the added and the removed values count.
  */
-const MARK = `INSERT INTO list_marks (network, seq, adds_from, removes_from, since, is_open, changed_at, is_backdated)
+const MARK = `INSERT INTO list_marks (network, seq, adds_from, removes_from, since, is_open, changed_at, min_head, is_backdated)
   SELECT n.id, e.seq, COALESCE(p.minted_primary + CASE p.minted_secondary WHEN ${MAX_SECONDARY} THEN 1 ELSE 0 END, 0),
     COALESCE(p.minted_primary + 1, 0), CASE e.kind WHEN 'add' THEN CAST(? AS bigint) END, 1,
-    CASE p.caught_up WHEN 1 THEN CAST(? AS bigint) END, CAST(? AS integer)
+    CAST(? AS bigint), ${MIN_HEAD}, CAST(? AS integer)
   FROM networks n LEFT JOIN pipelines p ON p.network = n.id CROSS JOIN list_entries e WHERE n.id = ? AND e.seq > ?`
 
-/** Marks new entries on a network that does not use their list, and so reads nothing again. It only needs their head. */
-const SIBLING_MARK = `INSERT INTO list_marks (network, seq, adds_from, removes_from, is_open, changed_at, is_backdated)
-  SELECT p.network, e.seq, COALESCE(p.minted_primary + CASE p.minted_secondary WHEN ${MAX_SECONDARY} THEN 1 ELSE 0 END, 0),
-    COALESCE(p.minted_primary + 1, 0), 0, CAST(? AS bigint), CAST(? AS integer)
-  FROM networks n JOIN pipelines p ON p.network = n.id CROSS JOIN list_entries e
-  WHERE n.id = ? AND p.caught_up = 1 AND e.seq > ?`
+/**
+ * Copies the marks of new entries to a network that does not use their list, and so reads nothing again. They tell it which
+ * blocks the list's own network had read, and it finds a head of its own.
+ */
+const SIBLING_MARK = `INSERT INTO list_marks (network, seq, adds_from, removes_from, is_open, changed_at, min_head, is_backdated)
+  SELECT n.id, m.seq, m.adds_from, m.removes_from, 0, m.changed_at, ${MIN_HEAD}, m.is_backdated
+  FROM networks n LEFT JOIN pipelines p ON p.network = n.id CROSS JOIN list_marks m
+  WHERE n.id = ? AND m.network = ? AND m.seq > ?`
 
 const FIXED_MARK = `INSERT INTO list_marks (network, seq, adds_from, removes_from, is_open)
   SELECT n.id, e.seq, CAST(? AS bigint), CAST(? AS bigint), 1
@@ -63,14 +67,13 @@ const INHERIT = `INSERT INTO list_marks
   FROM list_marks m JOIN list_entries e ON e.seq = m.seq WHERE m.network = ? AND e.list = ? AND m.since IS NULL
   ON CONFLICT (network, seq) DO NOTHING`
 
-/**
- * Makes the entries that come with a move count from a later primary, on a network that has read nothing. They record a
- * head if they would have on the other network.
- */
+/** Makes the entries that come with a move count from a later primary, on a network that has read nothing. */
 const POSTPONE = `UPDATE list_marks SET is_open = 0, adds_from = ?,
     removes_from = CASE WHEN e.kind IN ('add', 'seed') THEN ${INHERITED} ELSE ? END,
-    changed_at = (SELECT CAST(? AS bigint) FROM pipelines p WHERE p.network = ? AND p.caught_up = 1)
+    min_head = (SELECT ${MIN_HEAD} FROM pipelines p WHERE p.network = ?)
   FROM list_entries e WHERE e.seq = list_marks.seq AND network = ? AND e.list = ? AND e.seq > ? AND removes_from = 0`
+
+const APPEND = "INSERT INTO list_entries (seq, list, kind, lines, forgets) VALUES (?, ?, ?, ?, ?)"
 
 const CLOSED_MARK = "INSERT INTO list_marks (network, seq, adds_from, removes_from, is_open) VALUES (?, ?, 0, 0, 0)"
 
@@ -102,12 +105,17 @@ export const changeLists = async (
   if (lists.length + deleteLists.length + inheritances.length === 0) return
   let seq = Number((await select(em, "SELECT max(seq) AS seq FROM list_entries"))[0]!["seq"] ?? 0)
   const lastStored = seq
-  const append = (list: string, kind: ListEntry["kind"], lines = "") =>
-    execute(em, "INSERT INTO list_entries (seq, list, kind, lines) VALUES (?, ?, ?, ?)", ++seq, list, kind, lines)
-  const appendValues = async (list: string, kind: ListEntry["kind"], values: ReadonlyArray<string>) => {
+  const append = (list: string, kind: ListEntry["kind"], lines = "", forgets = false) =>
+    execute(em, APPEND, ++seq, list, kind, lines, Number(forgets))
+  const appendValues = async (
+    list: string,
+    kind: ListEntry["kind"],
+    values: ReadonlyArray<string>,
+    forgets = false,
+  ) => {
     for (let i = 0; i < values.length; i += VALUES) {
       if (i > 0) await setImmediate()
-      await append(list, kind, values.slice(i, i + VALUES).join("\n"))
+      await append(list, kind, values.slice(i, i + VALUES).join("\n"), forgets)
     }
   }
   for (const id of deleteLists) {
@@ -121,28 +129,32 @@ export const changeLists = async (
     await append(id, "delete")
   }
   const markAfterHead = fixedMarker(em)
-  const changedAt = (change: ListChange | undefined, network: string) =>
-    change?.recordsHeadOn?.includes(network) ? now : null
+  /** The time of a change on a network, and its `min_head` if that is not reading. Both are null if it records no head. */
+  const headTerms = (change: ListChange | undefined, network: string) =>
+    change?.recordsHeadOn?.includes(network) ? [now, -1] : [null, null]
   // Removals come first, so that a value which moves is never seen in both lists.
   for (const change of lists.toSorted((a, b) => Math.sign(b.remove.length) - Math.sign(a.remove.length))) {
-    const { id, add, remove, networks, recordsHeadOn = [], heads, since = null, isNew, isSeed } = change
+    const { id, add, remove, networks, recordsHeadOn = [], heads, since = null, isNew, isSeed, forgets } = change
     if (isNew) await append(id, "create")
     const before = seq
     await appendValues(id, isSeed ? "seed" : "add", add)
-    await appendValues(id, isSeed ? "unseed" : "remove", remove)
+    await appendValues(id, isSeed ? "unseed" : "remove", remove, forgets)
     const isBackdated = Number(since !== null)
     for (const network of networks) {
       const head = heads?.get(network)
-      if (head === undefined) await execute(em, MARK, since, changedAt(change, network), isBackdated, network, before)
+      if (head === undefined)
+        await execute(em, MARK, since, ...headTerms(change, network), isBackdated, network, before)
       else await markAfterHead(network, head, before)
     }
-    for (const network of isNew ? [] : recordsHeadOn) {
-      if (!networks.includes(network)) await execute(em, SIBLING_MARK, now, isBackdated, network, before)
+    const user = recordsHeadOn.find((network) => networks.includes(network))
+    for (const network of user === undefined ? [] : recordsHeadOn) {
+      if (!networks.includes(network)) await execute(em, SIBLING_MARK, -1, network, user, before)
     }
   }
   for (const { list, from, to, next } of inheritances) {
     const change = lists.find(({ id }) => id === list)
-    await execute(em, POSTPONE, next, next, changedAt(change, to), from, to, list, lastStored)
+    const [, minHead] = headTerms(change, to)
+    await execute(em, POSTPONE, next, next, minHead, from, to, list, lastStored)
     await execute(em, INHERIT, to, from, list)
   }
   for (const [network, list] of new Map(inheritances.map((one) => [one.to, one.list]))) {

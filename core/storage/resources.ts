@@ -52,6 +52,7 @@ import { dropHits, removeHits } from "./gate-rows.ts"
 import { changeLists, changesOnlyValues, hasStaleList, removeListMarks } from "./lists.ts"
 import { removePlots, resetActivity } from "./operations/monitor-activity.ts"
 import { type OrmOperation, progressOf, type ResourceOperations, RESOURCES } from "./operations/resources.ts"
+import { keepEndingDefinition } from "./operations/set-aside/ended-definitions.ts"
 import { removeSinkNotes } from "./operations/sink-activity.ts"
 import { execute, select } from "./orm.ts"
 import {
@@ -274,6 +275,7 @@ const apply = async <Manager extends EntityManager>(
   now: number,
 ): Promise<void> => {
   await release(em, changes, now)
+  for (const ending of changes.endingDefinitions ?? []) await keepEndingDefinition(em, ending, now)
   await inBatches(changes.deleteMonitors ?? [], async (ids) => {
     for (const row of await em.find(MonitorEntity, { id: { $in: [...ids] } }, { disableIdentityMap: true }))
       await keepPast(em, row)

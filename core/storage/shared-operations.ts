@@ -31,6 +31,7 @@ import { resourceOperations } from "./operations/resources.ts"
 import { journalGapOperations } from "./operations/journal-gaps.ts"
 import { rewindPreviewOperations } from "./operations/rewind-preview.ts"
 import { rollbackOperations } from "./operations/rollback.ts"
+import { setAsideOperations } from "./operations/set-aside/operations.ts"
 import { sinkActivityOperations } from "./operations/sink-activity.ts"
 import { unconfirmedOperations } from "./operations/unconfirmed.ts"
 import type { Database } from "./queries.ts"
@@ -51,6 +52,7 @@ export const sharedOperations = (database: Database) => ({
   ...rereadOperations(database),
   ...deliveryOperations(database),
   ...unconfirmedOperations(database),
+  ...setAsideOperations(database),
   ...receiptOperations(database),
   ...journalGapOperations(database),
   ...rewindPreviewOperations(database),

@@ -37,6 +37,7 @@ import type { RewindPreviewOperations } from "./operations/rewind-preview.ts"
 import type { RollbackOperations } from "./operations/rollback.ts"
 import type { SinkActivityOperations } from "./operations/sink-activity.ts"
 import type { UnconfirmedOperations } from "./operations/unconfirmed.ts"
+import type { SetAsideOperations } from "./operations/set-aside/operations.ts"
 import type { OrmOptions } from "./orm.ts"
 
 export type { NewMatch } from "../rules/gates/emission.ts"
@@ -80,6 +81,7 @@ export interface StorageOperations
     RereadOperations,
     DeliveryOperations,
     UnconfirmedOperations,
+    SetAsideOperations,
     ReceiptOperations,
     JournalGapOperations,
     LastMatchOperations,

@@ -7,6 +7,7 @@ import type { Skipped } from "../plugin/contract/source.ts"
 import type { AuditRow } from "./operations/audit.ts"
 import type { NewReread, RereadId } from "./operations/rereads.ts"
 import type { ListChange, ListInheritance } from "./operations/lists.ts"
+import type { EndingDefinition } from "./operations/set-aside/ended-definitions.ts"
 
 export interface Stored<D> {
   readonly definition: D
@@ -117,6 +118,8 @@ export interface ResourceChanges {
   readonly putSkipped?: ReadonlyArray<{ readonly id: string; readonly skipped: ReadonlyArray<SkippedRange> }>
   /** Those of `putMonitors` whose replaced definition uses lists. */
   readonly listUsers?: ReadonlyArray<string>
+  /** @internal The definitions of payment monitors that this change edits or deletes. */
+  readonly endingDefinitions?: ReadonlyArray<EndingDefinition>
   readonly putSinks?: ReadonlyArray<Stored<SinkDefinition>>
   readonly putRoutes?: ReadonlyArray<Stored<RouteDefinition>>
   readonly putSilences?: ReadonlyArray<Stored<SilenceDefinition>>
@@ -144,7 +147,10 @@ export interface ResourceChanges {
   /** The backfills and rechecks to start. Each replaces the last one with its id. */
   readonly startRereads?: ReadonlyArray<NewReread>
   readonly cancelRereads?: ReadonlyArray<RereadId>
-  /** Drops the backlog and dead letters of sinks or monitors. Pending rows are cancelled, and the others discarded. */
+  /**
+   * Drops the backlog and dead letters of sinks or monitors. Pending rows are cancelled, and the others discarded.
+   * The payments that a monitor has set aside stay.
+   */
   readonly discard?: ReadonlyArray<{ readonly sink: string } | { readonly monitor: string }>
 }
 

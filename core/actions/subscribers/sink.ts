@@ -6,7 +6,7 @@ import type { NetworkDefinition, SinkDefinition } from "../../model/resource.ts"
 import { Plugins } from "../../plugin/registry.ts"
 import { SinkPlugin } from "../../plugin/contract/sink.ts"
 import { type EventTerms, type OtherProcesses, OUTBOX_SINK } from "../../storage/events.ts"
-import type { StandIn } from "../../storage/operations/outbox.ts"
+import type { Outbox, StandIn } from "../../storage/operations/outbox.ts"
 import { type Owner, Storage } from "../../storage/storage.ts"
 import type { Action } from "../define/action.ts"
 import type { DeployOptions } from "../model/announcement.ts"
@@ -160,8 +160,24 @@ export const withOutbox = (
         if (!byNetwork.has(network)) byNetwork.set(network, { ...termsOn(network, actions), ...shared })
         return byNetwork.get(network)!
       }
+      const former: Array<Parameters<Outbox["addFormer"]>> = []
+      /** A payment that is set aside outlives its monitor, so it also goes to the actions that once subscribed to that. */
+      const termsOfSending = (owner: Owner): EventTerms => {
+        const { actions: prompt, waitingActions, ...terms } = termsOf(owner)
+        const byWait = { actions: new Map(prompt), waitingActions: new Map(waitingActions) }
+        for (const [{ name, confirmations }, monitor] of former) {
+          if (prompt.has(monitor) || waitingActions?.has(monitor) || !actions.some((one) => one.name === name)) continue
+          const names = confirmationsOn(confirmations, owner.network) === 0 ? byWait.actions : byWait.waitingActions
+          names.set(monitor, [...(names.get(monitor) ?? []), name])
+        }
+        return { ...terms, ...byWait }
+      }
       return Storage.of({
         ...storage,
+        decidePayment: (owner, decision) => {
+          const terms = decision.state === "sent" ? termsOfSending(owner) : { actions: withFormer, ...shared }
+          return storage.decidePayment(owner, isIdle() ? decision : { ...decision, ...terms })
+        },
         mint: (owner, input) => storage.mint(owner, isIdle() ? input : { ...input, ...termsOf(owner) }),
         mintLate: (owner, input) => storage.mintLate(owner, isIdle() ? input : { ...input, ...termsOf(owner) }),
         retract: (owner, limit) =>
@@ -173,6 +189,7 @@ export const withOutbox = (
           others,
           ...(standIn && { standIn }),
           addFormer: ({ name, confirmations }, monitor) => {
+            former.push([{ name, confirmations }, monitor])
             withFormer.set(monitor, [...(withFormer.get(monitor) ?? []), name])
             if (!declared.has(name)) declared.set(name, { confirmations, monitors: [] })
           },

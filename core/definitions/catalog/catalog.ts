@@ -35,10 +35,10 @@ export class Catalog {
     (entry, fields) => this.overlaps.repetitionIn(entry, fields),
   )
   readonly overlaps: Overlaps
-  readonly lists: Lists = new Lists((network) => {
-    const networks = [network, ...this.siblingsOf(network)]
-    return new Set(networks.flatMap((id) => [...(this.totals.get(id)?.listsOfRecipients.keys() ?? [])]))
-  })
+  readonly lists: Lists = new Lists(
+    (network) => this.totals.get(network)?.listsOfRecipients.keys() ?? NONE,
+    (network) => this.siblingsOf(network),
+  )
   readonly routes = makeRoutes()
   readonly silences = makeSilences((monitor) => this.servedBy(monitor))
   readonly watches = new WatchTable()

@@ -29,8 +29,6 @@ export class MonitorTotals {
    * repeat as more is compiled.
    */
   readonly listChecks = new Map<string, Map<ListUse["check"], Set<MonitorEntry>>>()
-  /** How many payment monitors have recipients or senders in each list. */
-  readonly listsOfParties = new Map<string, number>()
   /** How many enabled payment monitors accept the payments to each list's members. */
   readonly listsOfRecipients = new Map<string, number>()
 
@@ -49,7 +47,6 @@ export class MonitorTotals {
       this.listChecks.set(list, checks)
     }
     for (const [list, parties] of Result.getOrUndefined(entry.active)?.compiled.lists?.parties ?? []) {
-      count(this.listsOfParties, list, by)
       if (enabled && parties === "recipients") count(this.listsOfRecipients, list, by)
     }
     if (entry.suspended ?? Result.getOrUndefined(entry.active)?.extensions?.length)

@@ -50,8 +50,8 @@ export const usersAmong = (catalog: Catalog, monitors: Iterable<MonitorEntry> = 
     const found = byList.get(id) ?? []
     const entries = [...found, ...broken.filter(({ text }) => text.includes(id))].map(({ entry }) => entry)
     const users = entries.map(({ stored }) => stored.definition)
-    const withParties = entries.filter(
-      ({ active }) => Result.isFailure(active) || active.success.compiled.lists!.parties.has(id),
+    const withPayments = entries.filter(
+      ({ active }) => Result.isFailure(active) || active.success.compiled.lists!.hasPayments,
     )
     // A recipient may be moving to or from a ledger on another network of the chain.
     const paidOn = new Set(entries.filter((entry) => partiesIn(entry)?.get(id) === "recipients").map(networkOf))
@@ -60,7 +60,7 @@ export const usersAmong = (catalog: Catalog, monitors: Iterable<MonitorEntry> = 
       monitors: [...new Set(users.map((user) => user.id))],
       networks: [...new Set(users.map(({ network }) => network))],
       recordsHeadOn: [
-        ...new Set([...withParties.map(networkOf), ...siblings.filter((other) => withRecipients.has(other))]),
+        ...new Set([...withPayments.map(networkOf), ...siblings.filter((other) => withRecipients.has(other))]),
       ],
       uses: found.map(({ use }) => use),
     }

@@ -139,7 +139,7 @@ export const compileMonitor = (
   if (gate?.type === "absence") lists.countAdditionsEarly()
   // An alert follows its list's current members, so a removed one must not fire again.
   if (described.paymentId != null && (gate === null || !isAlertGate(gate)))
-    lists.countPayments(network, plugin.paymentFiltersOf?.(selector) ?? [])
+    lists.countPayments({ network, filters: plugin.paymentFiltersOf?.(selector) ?? [], setsAside: gate === null })
   for (const use of described.lists ?? []) lists.use({ ...use, path: `selector.${use.path}` })
   const sharing = {}
   const shape = sharedShape(described, sharing)

@@ -24,6 +24,13 @@ const recipientsIn = (monitors: ReadonlyArray<MonitorEntry>): ReadonlySet<string
   return new Set(parties.flatMap(([list, kind]) => (kind === "recipients" ? [list] : [])))
 }
 
+/** The lists of payment monitors that hold no recipients or senders. A token leaves at once, because it may be exploited. */
+const tokensIn = (monitors: ReadonlyArray<MonitorEntry>): ReadonlySet<string> => {
+  const all = monitors.flatMap(({ active }) => Result.getOrUndefined(active)?.compiled.lists ?? [])
+  const used = new Set(all.flatMap(({ hasPayments, uses }) => (hasPayments ? uses.map(({ list }) => list) : [])))
+  return used.difference(new Set(all.flatMap(({ parties }) => [...parties.keys()])))
+}
+
 /** The removals from one watched folder that are not applied yet. */
 export class HeldRemovals {
   /** For each list, when each held value is due to leave it. */
@@ -79,7 +86,9 @@ export class HeldRemovals {
   sift(catalog: Catalog, set: CheckedSet): Effect.Effect<ReadonlyArray<ListChange>> {
     return Effect.gen({ self: this }, function* () {
       const changes = set.lists
-      const recipients = recipientsIn([...catalog.monitors.values(), ...set.monitors])
+      const monitors = [...catalog.monitors.values(), ...set.monitors]
+      const recipients = recipientsIn(monitors)
+      const ofTokens = tokensIn(monitors)
       const now = yield* Clock.currentTimeMillis
       const before = this.#due
       this.clear()
@@ -97,7 +106,7 @@ export class HeldRemovals {
         const { id, recordsHeadOn = [] } = change
         const isMoving = (value: string) => joins.some((other) => other.id !== id && other.has(value))
         const held = new Map<string, number>()
-        yield* forEachYielding(recordsHeadOn.length > 0 ? change.remove : [], (value) => {
+        yield* forEachYielding(recordsHeadOn.length > 0 && !ofTokens.has(id) ? change.remove : [], (value) => {
           const due = before.get(id)?.get(value) ?? now + HOLD_MS
           if (due <= now || !catalog.lists.get(id).has(value) || (recipients.has(id) && isMoving(value))) return
           held.set(value, due)

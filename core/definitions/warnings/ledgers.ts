@@ -1,11 +1,20 @@
 /* Tells which networks have a ledger: an action, a sink or a reader of the feed that may credit their payments. */
-import type { Catalog } from "../catalog/catalog.ts"
+import { Result } from "effect"
+import { FEED_LEDGER } from "../../model/set-aside.ts"
+import type { Catalog, MonitorEntry } from "../catalog/catalog.ts"
 import type { SinkRegistry } from "../sinks/sink-registry.ts"
 import { ledgersOf } from "./warnings.ts"
 
 interface Definitions {
   readonly catalog: Catalog
   readonly sinks: SinkRegistry
+}
+
+/** The ledgers for which a monitor sets payments aside. One that has a gate, or reports no payments, has none. */
+export const paymentLedgersOf = (around: Definitions, { stored, active }: MonitorEntry): ReadonlyArray<string> => {
+  if (stored.definition.gate != null || Result.getOrUndefined(active)?.compiled.paymentId === undefined) return []
+  const ledgers = ledgersOf(around, stored.definition)
+  return ledgers.length === 0 ? [FEED_LEDGER] : ledgers
 }
 
 /** Whether a network has a payment monitor with a ledger. Without a gate, the feed is its ledger if no sink is. */

@@ -37,6 +37,8 @@ export const PRESENT: Timeline = { addsFrom: () => -Infinity, removesFrom: () =>
 
 const PAGE = 1024
 
+const NONE: ReadonlyArray<number> = []
+
 /** Every value that a list ever had, with the entries that added and removed it. Most methods take indexes of `values`. */
 export class List {
   readonly values = new ValueTable()
@@ -55,8 +57,10 @@ export class List {
   /** The newest entry of each page of values, so that recent changes are found without visiting every value. */
   readonly #pages: Array<number> = []
   readonly #seeded = new Column(Uint8Array)
+  /** The newest entry that removed each value with `afterHead`. */
+  readonly #forgotten = new Column(Int32Array)
 
-  apply({ seq, kind, lines }: ListEntry): void {
+  apply({ seq, kind, lines, forgets }: ListEntry): void {
     const adds = isAddition(kind)
     for (const value of valuesOf(lines)) {
       const index = this.values.add(value)
@@ -68,6 +72,7 @@ export class List {
       if (newest !== 0 && newest !== seq) this.#earlier.set(index, this.history(index))
       this.#newest.set(index, adds ? seq : -seq)
       if (!adds) this.lastRemoval = seq
+      if (forgets) this.#forgotten.set(index, seq)
       if (newest === 0) this.lastNewValue = seq
       this.#pages[Math.floor(index / PAGE)] = seq
     }
@@ -86,6 +91,17 @@ export class List {
   /** Whether the seed file had the value when it was last applied. */
   isSeeded(index: number): boolean {
     return index !== -1 && this.#seeded.get(index) === 1
+  }
+
+  /**
+   * The entries that made a member leave, newest first. A removal with `afterHead` is the user's own decision about the
+   * value's payments, so it is left out, and so are all earlier ones.
+   */
+  rememberedRemovals(index: number): ReadonlyArray<number> {
+    if (index === -1 || !this.#earlier.has(index)) return NONE
+    const history = this.history(index)
+    const forgotten = this.#forgotten.get(index)
+    return history.flatMap((seq, i) => (-seq > forgotten && history[i + 1]! > 0 ? -seq : []))
   }
 
   /** Whether the value was a member right after an entry. */

@@ -23,13 +23,28 @@ export class Lists {
   #seq = 0
   /** Notified when entries of the log have been applied. */
   readonly changed = new Signal()
-  /** Notified when a network of this process has found the heads of some entries. */
+  /** Notified when a network of this process has found the heads of some changes. */
   readonly headsFound = new Signal()
-  /** The ids of the lists whose members are the recipients of the enabled payment monitors on a network's chain. */
-  readonly recipientsOn: (network: string) => Iterable<string>
+  /** The other networks that are known to read a network's chain. */
+  readonly siblingsOf: (network: string) => ReadonlyArray<string>
+  /** The ids of the lists whose members are the recipients of a network's enabled payment monitors. */
+  readonly #recipientsOf: (network: string) => Iterable<string>
 
-  constructor(recipientsOn: Lists["recipientsOn"] = () => []) {
-    this.recipientsOn = recipientsOn
+  constructor(
+    recipientsOf: (network: string) => Iterable<string> = () => [],
+    siblingsOf: Lists["siblingsOf"] = () => [],
+  ) {
+    this.#recipientsOf = recipientsOf
+    this.siblingsOf = siblingsOf
+  }
+
+  /** The ids of the lists of recipients on a network's chain, each with whether only other networks use it. */
+  recipientsOn(network: string): ReadonlyMap<string, boolean> {
+    const lists = new Map<string, boolean>()
+    for (const id of [...this.siblingsOf(network), network]) {
+      for (const list of this.#recipientsOf(id)) lists.set(list, id !== network)
+    }
+    return lists
   }
 
   get seq(): number {

@@ -12,15 +12,38 @@
  *
  * For example, a network has read up to block 88. Bob's address joins `company` at head 100, and leaves `customers` at head
  * 102. A payment in block 95 goes to `customers`, and one in block 101 to `company`. Without the addition, `customers` would
- * get both, and nobody would get one in block 103.
+ * get both, and one in block 103 would be set aside.
+ *
+ * A rule is unsure of a block in three cases, and a payment that depends on it is then set aside:
+ * - Only bounds of a head are known, and the block lies between them.
+ * - A value was removed, and the block is at a height from before its addition. The addition may have been a mistake, or a
+ *   reorg may have put a later deposit there.
+ * - A value moves between two networks, whose nodes may disagree on the head.
  */
 import type { Heads, List, Timeline } from "./list.ts"
+
+/** Whether something holds. The lowest of several answers is their "and", and the highest is their "or". */
+export type Certainty = number
+
+export const NO: Certainty = 0
+export const UNSURE: Certainty = 0.5
+export const YES: Certainty = 1
+
+const not = (answer: Certainty): Certainty => YES - answer
 
 /** An unbroken time for which a value was in a list. */
 interface Stay {
   /** The entries that added it, oldest first. `since` can add a value that is already a member. */
   readonly additions: [number, ...Array<number>]
   removal: number | null
+}
+
+/** A value in another list of recipients on the chain. */
+export interface Rival {
+  readonly list: List
+  readonly index: number
+  /** Whether only the monitors of other networks use that list. */
+  readonly isOfSibling: boolean
 }
 
 const staysOf = (list: List, index: number): ReadonlyArray<Stay> => {
@@ -40,62 +63,82 @@ export class MinedBlock {
   readonly #primary: number
   readonly #timeline: Timeline
   readonly #heads: Heads
+  readonly #mustDecide: boolean
 
-  constructor(primary: number, timeline: Timeline, heads: Heads) {
+  /**
+   * @param mustDecide never to be unsure, for those who get no dead letter, such as chats. A removed value then counts too
+   * long rather than too short.
+   */
+  constructor(primary: number, timeline: Timeline, heads: Heads, mustDecide: boolean) {
     this.#primary = primary
     this.#timeline = timeline
     this.#heads = heads
+    this.#mustDecide = mustDecide
   }
 
-  /**
-   * Whether a value counts in a list.
-   * @param elsewhere for rule 3: the value's index in each other list of recipients that has ever had it
-   */
-  counts(list: List, index: number, elsewhere: ReadonlyArray<readonly [List, number]>): boolean {
-    const rivals = elsewhere.flatMap((other) => staysOf(...other)).filter((stay) => this.#covers(stay))
-    const yieldsTo = (stay: Stay, rival: Stay) =>
-      this.#goesToNewList(stay, rival) || (!this.#timeline.ignoresOldLists && this.#staysWithOldList(rival, stay))
-    return staysOf(list, index).some((stay) => this.#covers(stay) && !rivals.some((rival) => yieldsTo(stay, rival)))
+  /** Whether a value counts in a list. */
+  counts(list: List, index: number, rivals: ReadonlyArray<Rival>): Certainty {
+    const others = rivals.flatMap((rival) => staysOf(rival.list, rival.index).map((stay) => ({ ...rival, stay })))
+    const countsIn = (stay: Stay) =>
+      Math.min(
+        this.#covers(stay),
+        ...others.map((other) => not(this.#yields(stay, other.stay, other.isOfSibling && !this.#mustDecide))),
+      )
+    return Math.max(NO, ...staysOf(list, index).map(countsIn))
   }
 
   /** Rules 1 and 2. */
-  #covers(stay: Stay): boolean {
-    const { additions, removal } = stay
+  #covers({ additions, removal }: Stay): Certainty {
     const primary = this.#primary
-    if (!additions.some((seq) => this.#timeline.addsFrom(seq) <= primary)) return false
-    if (removal === null || primary < this.#timeline.removesFrom(removal, primary)) return true
-    return this.#wasUnread(removal) && primary <= this.#heads.maxHead(removal) && !this.#isMinedBefore(stay)
+    if (!additions.some((seq) => this.#timeline.addsFrom(seq) <= primary)) return NO
+    if (removal === null || primary < this.#timeline.removesFrom(removal, primary)) return YES
+    if (!this.#wasUnread(removal)) return NO
+    const isAfter = (seq: number) => {
+      if (this.#heads.isBackdated(seq) || primary > this.#heads.maxHead(seq)) return YES
+      if (!this.#mustDecide) return UNSURE
+      return primary > this.#heads.minHead(seq) ? YES : NO
+    }
+    return Math.min(this.#isMinedBefore(removal), Math.max(...additions.map(isAfter)))
   }
 
   #wasUnread(removal: number): boolean {
     return this.#primary >= this.#heads.removesFrom(removal)
   }
 
-  #isMinedBefore({ additions }: Stay): boolean {
-    return additions.every((seq) => !this.#heads.isBackdated(seq) && this.#primary <= this.#heads.minHead(seq))
+  #isMinedBefore(seq: number): Certainty {
+    if (this.#primary > this.#heads.maxHead(seq)) return NO
+    return this.#mustDecide || this.#primary <= this.#heads.minHead(seq) ? YES : UNSURE
   }
 
-  /** The head at which a value has joined its new list, or null if the two stays are no move. */
-  #headOfMove({ additions: [oldAddition], removal }: Stay, { additions: [addition] }: Stay): number | null {
+  /** Whether the block is from before a value joined its new list, or null if the two stays are no move. */
+  #isBeforeMove({ additions: [oldAddition], removal }: Stay, { additions: [addition] }: Stay): Certainty | null {
     const heads = this.#heads
     if (removal === null || addition < oldAddition) return null
     // The value is among a new list's first ones, so only the head of its removal is known.
-    if (!heads.has(addition)) return addition > removal ? Infinity : null
+    if (!heads.has(addition)) return addition > removal ? YES : null
     // An addition with `afterHead` counts from its own boundary, whether that is the head or the last block read.
-    const head = heads.maxHead(addition) === -1 ? heads.addsFrom(addition) - 1 : heads.maxHead(addition)
+    const hasHead = heads.maxHead(addition) !== -1
+    const head = hasHead ? heads.maxHead(addition) : heads.addsFrom(addition) - 1
     // If a later block was read before the removal, the value has simply been in both lists.
-    return addition > removal || heads.removesFrom(removal) <= head + 1 ? head : null
+    if (addition < removal && heads.removesFrom(removal) > head + 1) return null
+    if (hasHead) return this.#isMinedBefore(addition)
+    return this.#primary <= head ? YES : NO
   }
 
-  #goesToNewList(old: Stay, next: Stay): boolean {
-    const head = this.#headOfMove(old, next)
-    return head !== null && this.#primary > head && this.#wasUnread(old.removal!)
-  }
-
-  #staysWithOldList(old: Stay, next: Stay): boolean {
-    const head = this.#headOfMove(old, next)
-    if (head === null || this.#primary > head) return false
+  /** Rule 3: whether a stay leaves the block to one in another list. */
+  #yields(stay: Stay, rival: Stay, isAcrossNetworks: boolean): Certainty {
+    const isBeforeLeaving = this.#isBeforeMove(stay, rival)
+    if (isBeforeLeaving !== null) {
+      if (!this.#wasUnread(stay.removal!)) return NO
+      return isAcrossNetworks ? UNSURE : Math.min(this.#covers(rival), not(isBeforeLeaving))
+    }
+    const isBeforeJoining = this.#timeline.ignoresOldLists ? null : this.#isBeforeMove(rival, stay)
+    if (isBeforeJoining === null) return NO
     // The old list also keeps a block that it read before the move, when a reorg or rewind reads that again.
-    return this.#wasUnread(old.removal!) || !next.additions.some(this.#heads.isBackdated)
+    const wasUnread = this.#wasUnread(rival.removal!)
+    if (!wasUnread && stay.additions.some(this.#heads.isBackdated)) return NO
+    if (!isAcrossNetworks || !wasUnread) return Math.min(this.#covers(rival), isBeforeJoining)
+    const lastHead = Math.max(this.#heads.maxHead(rival.removal!), this.#heads.maxHead(stay.additions[0]))
+    return this.#primary <= lastHead ? UNSURE : NO
   }
 }

@@ -1,11 +1,12 @@
 import type { Fields, FieldValue } from "../../model/fields.ts"
 import { type ListScope, type ListUse, normalValue } from "../../model/lists.ts"
 import type { Problem } from "../../model/problem.ts"
+import type { Doubt, SetAsideCode } from "../../model/set-aside.ts"
 import type { ListView, ListViews } from "../../plugin/contract/lists.ts"
 import type { PaymentFilter } from "../../plugin/contract/source.ts"
 import { type List, PRESENT, type Timeline } from "./list.ts"
 import type { Lists } from "./lists.ts"
-import { MinedBlock } from "./mined-blocks.ts"
+import { MinedBlock, type Rival, UNSURE, YES } from "./mined-blocks.ts"
 import type { NetworkMarks } from "./network-marks.ts"
 import { type Parties, partiesOf } from "./parties.ts"
 import { firstMisfit, someValue, viewOf } from "./view.ts"
@@ -17,9 +18,28 @@ export const misfitProblem = ({ list, path, span }: ListUse, value: string, expe
 })
 
 /** The rules for a primary, or null if it was mined after all changes that record a head. */
-const minedBlockAt = (primary: number, timeline: Timeline): MinedBlock | null => {
+const minedBlockAt = (primary: number, timeline: Timeline, mustDecide: boolean): MinedBlock | null => {
   const { heads } = timeline
-  return heads === undefined || primary > heads.lastHead ? null : new MinedBlock(primary, timeline, heads)
+  return heads === undefined || primary > heads.lastHead ? null : new MinedBlock(primary, timeline, heads, mustDecide)
+}
+
+/** A value of an event for which a list might also give the other answer. */
+interface DoubtedValue {
+  /** The list, the value's index in it, and its role. */
+  readonly key: string
+  readonly code: SetAsideCode
+  readonly isAcrossNetworks: boolean
+}
+
+/** The most combinations of doubted values that are tried for one event. With more, it is set aside. */
+const MAX_TRIALS = 32
+
+/** What the lists must know of a payment monitor. */
+interface Payments {
+  readonly network: string
+  readonly filters: ReadonlyArray<PaymentFilter>
+  /** Whether it sets payments aside. One with a gate has no ledger, so it does not. */
+  readonly setsAside: boolean
 }
 
 /** Connects one compiled monitor to the lists that it uses. */
@@ -33,8 +53,14 @@ export class MonitorLists implements ListScope {
   readonly marks: NetworkMarks | null
   /** The lists in which a payment monitor has recipients or senders. */
   readonly parties = new Map<string, Parties>()
+  /** Whether the source also finds the events of former members, so that their payments can be set aside. */
+  findsFormer: boolean
   /** Set for a payment monitor. */
-  #payments: { readonly network: string; readonly filters: ReadonlyArray<PaymentFilter> } | null = null
+  #payments: Payments | null = null
+  /** The values of the event that is being matched that are in doubt. */
+  #doubted: Array<DoubtedValue> = []
+  /** The keys of those for which the other answer is being tried. */
+  #flipped: ReadonlyArray<string> = []
   readonly #lists: Lists
   #timeline: Timeline
   readonly #fields: Array<(fields: Fields) => boolean> = []
@@ -49,6 +75,7 @@ export class MonitorLists implements ListScope {
   constructor(lists: Lists, network: string | null, timeline = PRESENT) {
     this.#lists = lists
     this.marks = network === null ? null : lists.marksOf(network)
+    this.findsFormer = network !== null
     this.#timeline = this.#current = this.marks ?? timeline
   }
 
@@ -65,22 +92,104 @@ export class MonitorLists implements ListScope {
   }
 
   /** Makes the monitor's recipients and senders follow the rules of mined-blocks.ts. Call it before the first use. */
-  countPayments(network: string, filters: ReadonlyArray<PaymentFilter>): void {
-    this.#payments = { network, filters }
+  countPayments(payments: Payments): void {
+    this.#payments = payments
+  }
+
+  /** Whether the monitor has payments, and so needs the chain's head at each change of its lists. */
+  get hasPayments(): boolean {
+    return this.#payments !== null
   }
 
   /** Finds a text in the other lists of recipients on the monitor's chain. */
-  #elsewhere({ list: id, encode }: ListUse, text: string) {
-    const found: Array<readonly [List, number]> = []
-    for (const other of this.#lists.recipientsOn(this.#payments!.network)) {
+  #rivalsOf({ list: id, encode }: ListUse, text: string): ReadonlyArray<Rival> {
+    const found: Array<Rival> = []
+    for (const [other, isOfSibling] of this.#lists.recipientsOn(this.#payments!.network)) {
       if (other === id) continue
       const list = this.#lists.get(other)
       someValue(list, text, encode, (index) => {
-        if (index !== -1) found.push([list, index])
+        if (index !== -1) found.push({ list, index, isOfSibling })
         return false
       })
     }
     return found
+  }
+
+  /** Notes a doubt about a value, and returns the answer to go on with. */
+  #doubt(answer: boolean, doubted: DoubtedValue): boolean {
+    if (this.#flipped.includes(doubted.key)) return !answer
+    this.#doubted.push(doubted)
+    return answer
+  }
+
+  /** Whether a value of a payment monitor's list counts at the event that is being matched. */
+  #countsPayment(use: ListUse, parties: Parties | undefined, text: string, index: number, timeline: Timeline): boolean {
+    const primary = this.#primary
+    const list = this.#lists.get(use.list)
+    const mined = parties !== undefined && minedBlockAt(primary, timeline, true)
+    const rivals = mined && parties === "recipients" ? this.#rivalsOf(use, text) : []
+    const counts = mined ? mined.counts(list, index, rivals) === YES : list.isMemberAt(index, primary, timeline)
+    const removals = list.rememberedRemovals(index)
+    const { heads } = timeline
+    if (heads === undefined || !this.#payments!.setsAside || removals.length + rivals.length === 0) return counts
+    const doubt = (code: SetAsideCode) =>
+      this.#doubt(counts, {
+        key: `${use.list} ${index} ${parties}`,
+        code,
+        isAcrossNetworks: rivals.some(({ isOfSibling }) => isOfSibling),
+      })
+    if (parties === undefined) {
+      const hasLeft = !list.isMember(index) && removals.length > 0 && use.onlyExcludes !== true
+      return hasLeft && (counts || primary <= heads.maxHead(removals[0]!)) ? doubt("no_longer_selected") : counts
+    }
+    const isForgotten = !list.isMember(index) && removals.length === 0
+    if (minedBlockAt(primary, timeline, false)?.counts(list, index, rivals) === UNSURE)
+      return isForgotten ? false : doubt("list_change_unsure")
+    if (counts || !removals.some((seq) => heads.removesFrom(seq) <= primary)) return counts
+    return doubt(parties === "senders" ? "former_sender" : "former_recipient")
+  }
+
+  /** Whether a change of a list may decide about the event that was matched last. */
+  get hasDoubts(): boolean {
+    return this.#doubted.length > 0
+  }
+
+  /**
+   * Finds the doubt that decides about the event that was matched last, by trying the other answer for its doubted values.
+   * It returns null if none changes the result, as for dust that a former customer gets.
+   *
+   * @param matches matches the event again, beginning with `selects`
+   */
+  decidingDoubt(isHit: boolean, matches: () => boolean): Doubt | null {
+    const trials = this.#doubted.map((value) => [value])
+    for (const [i, trial] of trials.entries()) {
+      this.#flipped = trial.map(({ key }) => key)
+      const isDeciding = i === MAX_TRIALS || matches() !== isHit
+      this.#flipped = []
+      if (isDeciding) return this.#doubtOf(trial, isHit)
+      for (const value of this.#doubted) trials.push([...trial, value])
+    }
+    return null
+  }
+
+  #doubtOf(values: ReadonlyArray<DoubtedValue>, isHit: boolean): Doubt {
+    const { code, isAcrossNetworks } = values.find((value) => value.code === "list_change_unsure") ?? values[0]!
+    const siblings = isAcrossNetworks ? this.#lists.siblingsOf(this.#payments!.network) : []
+    return { code, isHit, recipients: this.recipients, ...(siblings.length > 0 && { siblings }) }
+  }
+
+  /** The ids of the monitor's lists of recipients, as `Doubt` has them. */
+  get recipients(): string {
+    return Array.from(this.parties.keys().filter((list) => this.parties.get(list) === "recipients"))
+      .toSorted()
+      .join()
+  }
+
+  /** Whether a token or another value that is no party has left one of the lists since a primary was read. */
+  hasLostValueSince(primary: number): boolean {
+    return this.uses.some(
+      (use) => !this.parties.has(use.list) && this.#timeline.removesFrom(this.get(use).lastRemoval, primary) > primary,
+    )
   }
 
   readonly use = (use: ListUse) => {
@@ -89,11 +198,11 @@ export class MonitorLists implements ListScope {
     const has = (text: string) => {
       const list = this.#lists.get(use.list)
       const timeline = (use.onlyExcludes && this.#current.ofExclusions) || this.#current
-      return someValue(list, text, use.encode, (index) => {
-        const mined = parties !== undefined && index !== -1 && minedBlockAt(this.#primary, timeline)
-        if (!mined) return list.isMemberAt(index, this.#primary, timeline)
-        return mined.counts(list, index, parties === "recipients" ? this.#elsewhere(use, text) : [])
-      })
+      return someValue(list, text, use.encode, (index) =>
+        this.#payments === null || index === -1
+          ? list.isMemberAt(index, this.#primary, timeline)
+          : this.#countsPayment(use, parties, text, index, timeline),
+      )
     }
     const isMember = (fields: Fields, path: ReadonlyArray<string>) => {
       const value = path.reduce<FieldValue>((inner, name) => (inner as Fields | null)?.[name] ?? null, fields)
@@ -113,15 +222,17 @@ export class MonitorLists implements ListScope {
   readonly views: ListViews = (use) => this.viewOf(use)
 
   /**
-   * A list as the source sees it. A value that moves may be in both of its lists there, and `selects` decides.
+   * A list as the source sees it. It may hold former members and values that move, and `selects` decides.
    * @param only limits it to the values with these indexes
    */
   viewOf({ list: id, encode }: Parameters<ListViews>[0], only?: ReadonlySet<number> | null): ListView {
     const timeline = this.#timeline
     const hasParties = this.parties.has(id)
+    const findsFormer = this.findsFormer && this.#payments?.setsAside === true
     const counts = (list: List, index: number, primary: number) => {
-      const mined = hasParties && index !== -1 && minedBlockAt(primary, timeline)
-      return mined ? mined.counts(list, index, []) : list.isMemberAt(index, primary, timeline)
+      if (findsFormer && list.rememberedRemovals(index).length > 0) return true
+      const mined = hasParties && index !== -1 && minedBlockAt(primary, timeline, true)
+      return mined ? mined.counts(list, index, []) === YES : list.isMemberAt(index, primary, timeline)
     }
     return viewOf(() => this.#lists.get(id), counts, encode, only)
   }
@@ -133,6 +244,7 @@ export class MonitorLists implements ListScope {
   selects(fields: Fields, primary: number, timeline = this.#timeline): boolean {
     this.#primary = primary
     this.#current = timeline
+    if (this.#doubted.length > 0) this.#doubted = []
     return this.#fields.every((isMember) => isMember(fields))
   }
 

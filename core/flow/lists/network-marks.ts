@@ -32,10 +32,14 @@ export interface PastMark {
 /** An entry whose head the network's owner must still find. */
 export interface HeadlessMark {
   readonly seq: number
-  readonly list: string
   readonly changedAt: number
-  /** The first primary that was not committed at the time. */
-  readonly unreadFrom: number
+  /** Whether the network was paused or was reading history, so that even a prompt answer tells only an upper bound. */
+  readonly isLate: boolean
+}
+
+/** The heads of an entry, with its time in ms. */
+export interface TimedHeads extends ListHeads {
+  readonly changedAt: number
 }
 
 /** Where the entries of all lists count on one network, and what the network must still read for them. */
@@ -48,6 +52,8 @@ export class NetworkMarks implements Timeline, Heads {
   readonly open = new Map<number, OpenMark>()
   readonly past = new Map<number, PastMark>()
   readonly headless = new Map<number, HeadlessMark>()
+  /** The time of each entry that records a head. */
+  readonly #changedAt = new Column(Float64Array)
   /** Opened when there may be something to do for `open`, `past` or `headless`. */
   readonly due = { open: Latch.makeUnsafe(false), past: Latch.makeUnsafe(false), heads: Latch.makeUnsafe(false) }
   /** The entries that count after a head, each with its list. */
@@ -136,10 +142,10 @@ export class NetworkMarks implements Timeline, Heads {
     const from = isFixed(mark) ? Math.max(0, removesFrom) : Math.max(addsFrom, removesFrom - 1)
     if (isOpen) this.open.set(seq, { seq, list, from, next: from })
     if (mark.isBackdated) this.#backdated.add(seq)
+    this.#changedAt.set(seq, changedAt ?? 0)
     if (minHead !== null && maxHead !== null) this.setHeads([{ seq, minHead, maxHead }])
     else if (changedAt !== null) {
-      const unreadFrom = Math.min(addsFrom, removesFrom)
-      this.headless.set(seq, { seq, list, changedAt, unreadFrom })
+      this.headless.set(seq, { seq, changedAt, isLate: minHead !== null })
       this.due.heads.openUnsafe()
     }
     if (since !== null) {
@@ -168,6 +174,18 @@ export class NetworkMarks implements Timeline, Heads {
     }
   }
 
+  /** The entries whose highest head is known, and is this primary or a later one. */
+  headsFrom(primary: number): ReadonlyArray<TimedHeads> {
+    const found: Array<TimedHeads> = []
+    for (let seq = 1; seq <= this.revision; seq++) {
+      const changedAt = this.#changedAt.get(seq)
+      const maxHead = this.maxHead(seq)
+      if (changedAt > 0 && maxHead >= primary && maxHead < Infinity)
+        found.push({ seq, changedAt, minHead: this.minHead(seq), maxHead })
+    }
+    return found
+  }
+
   reset(): void {
     this.headless.clear()
     this.#backdated.clear()
@@ -180,6 +198,7 @@ export class NetworkMarks implements Timeline, Heads {
       this.#isKnown.set(this.revision, 0)
       this.#addsFrom.set(this.revision, 0)
       this.#removesFrom.set(this.revision, 0)
+      this.#changedAt.set(this.revision, 0)
       this.#afterMinHead.set(this.revision, 0)
       this.#afterMaxHead.set(this.revision, 0)
     }

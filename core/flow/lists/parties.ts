@@ -2,8 +2,8 @@
 import type { ListUse } from "../../model/lists.ts"
 import type { PaymentFilter } from "../../plugin/contract/source.ts"
 
-/** `recipients` are the addresses whose payments a monitor accepts. `others` are senders, and recipients that it excludes. */
-export type Parties = "recipients" | "others"
+/** `recipients` are the addresses whose payments a monitor accepts, and `excluded` are recipients that it leaves out. */
+export type Parties = "recipients" | "excluded" | "senders"
 
 /** The fields that name a party in the events of any source. `*` is the variable of a comprehension. */
 const RECIPIENTS = ["payment.to", "to"]
@@ -18,6 +18,6 @@ export const partiesOf = (use: ListUse, filters: ReadonlyArray<PaymentFilter>): 
       (path) =>
         common.includes(path) || filters.some(({ role, field }) => roles.includes(role) && field.join(".") === path),
     )
-  if (tests(RECIPIENTS, "to", "account")) return use.onlyExcludes ? "others" : "recipients"
-  return tests(SENDERS, "from") ? "others" : undefined
+  if (tests(RECIPIENTS, "to", "account")) return use.onlyExcludes ? "excluded" : "recipients"
+  return tests(SENDERS, "from") ? "senders" : undefined
 }

@@ -134,7 +134,9 @@ export class NetworkMetrics {
     const counts = { matches: new Map<string, number>(), gateHits: new Map<string, number>() }
     const count = (name: keyof typeof counts, monitor: string) =>
       counts[name].set(monitor, (counts[name].get(monitor) ?? 0) + 1)
-    for (const { monitor, gate } of matches) count(gate === undefined ? "matches" : "gateHits", monitor)
+    for (const { monitor, gate, doubt } of matches) {
+      if (doubt?.isHit !== false) count(gate === undefined ? "matches" : "gateHits", monitor)
+    }
     if (counts.gateHits.size > 0) {
       const emitted = new Map([...rows, ...silenced].map((row) => [`${row.matchId} ${row.life}`, row.monitor]))
       for (const monitor of emitted.values()) if (counts.gateHits.has(monitor)) count("matches", monitor)

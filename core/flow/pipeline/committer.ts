@@ -75,7 +75,8 @@ export const makeCommitter = Effect.fnUntraced(function* (
 ): Effect.fn.Return<Committer, never, OwnedNetwork | NetworkMonitors> {
   const { tracker, checkpoints, values } = options
   const { network, owner, metrics, storage, status, sinkHandle, onPublished } = yield* OwnedNetwork
-  const { interests, silencesAt, isCritical, revealsControl, isEffective, onEffective } = yield* NetworkMonitors
+  const monitors = yield* NetworkMonitors
+  const { interests, silencesAt, isCritical, revealsControl, isEffective, onEffective, payments } = monitors
   const clock = yield* Clock.Clock
   let listRevision: number | undefined
 
@@ -97,6 +98,16 @@ export const makeCommitter = Effect.fnUntraced(function* (
   const dispatch = (items: ReadonlyArray<WorkItem>) => (items.length > 0 ? options.dispatch(items) : Effect.void)
 
   const commit = (progress: Progress, changes: Changes) => Effect.flatMap(store(progress, changes), dispatch)
+
+  /** Completes the doubts of payments, which storage needs to decide about them. */
+  const withDoubtsAsked = <Match extends NewMatch>(
+    matches: ReadonlyArray<Match>,
+  ): Effect.Effect<ReadonlyArray<Match>> => {
+    if (!matches.some(({ doubt }) => doubt !== undefined)) return Effect.succeed(matches)
+    if (payments !== undefined) return Effect.forEach(matches, (match) => payments.askOthers(match))
+    for (const { id, doubt } of matches) if (doubt !== undefined) monitors.onDoubt?.(id, doubt)
+    return Effect.succeed(matches)
+  }
 
   /** Whether a sink's deliveries go through a worker. Those to the outbox commit with the match, and need none. */
   const isSent = (sink: string): boolean => sink !== outboxSinkOf(storage)
@@ -122,7 +133,7 @@ export const makeCommitter = Effect.fnUntraced(function* (
     span: Tracer.Span | null,
     onInsert?: () => void,
   ) {
-    const matches = withSilences(silencesAt(clock.currentTimeMillisUnsafe()), found)
+    const matches = withSilences(silencesAt(clock.currentTimeMillisUnsafe()), yield* withDoubtsAsked(found))
     // The matches of a monitor share one array of sinks.
     const sinkLists = new Set(matches.map((match) => match.sinks))
     const sinks = [...new Set([...sinkLists].flat())].filter(isSent)
@@ -149,6 +160,7 @@ export const makeCommitter = Effect.fnUntraced(function* (
       isCritical,
       revealsControl,
       mustWait,
+      ledgers: payments,
       onInsert,
       activity: activity.takeForCommit(now),
       traceparent: traceparentOf(span),
@@ -180,12 +192,14 @@ export const makeCommitter = Effect.fnUntraced(function* (
       "mint",
       () => committing(input.alerts?.matches ?? input.matches),
       Effect.fnUntraced(function* (span) {
-        const matches = withSilences(silencesAt(clock.currentTimeMillisUnsafe()), input.matches)
+        const found = yield* withDoubtsAsked(input.matches)
+        const matches = withSilences(silencesAt(clock.currentTimeMillisUnsafe()), found)
         const late = yield* storage.mintLate(owner, {
           ...input,
           matches,
           isCritical,
           revealsControl,
+          ledgers: payments,
           mustWait: input.alerts !== undefined && input.anchors.length === 0 ? mustAlertWait : mustWait,
           traceparent: traceparentOf(span),
         })

@@ -10,6 +10,7 @@
  * - After the confirmations of a sink are removed, its new deliveries do not overtake those that still wait.
  * - The network's own confirmations hold for every recipient, also in blocks that were read before they were raised. If a
  *   wait of 12 moves from a sink to the network at head 105, a match of block 100 still waits for block 112.
+ * - A payment that no monitor selects any more is set aside instead of released. An edit that is undone in time does nothing.
  * - A number of blocks that stands in for the network's tag confirms nothing for a ledger. Such blocks have passed no wait,
  *   so their late matches are held back too, also after a restart.
  */
@@ -19,6 +20,7 @@ import { type Cursor, nextOf } from "../../model/cursor.ts"
 import { covers } from "../../model/wait-order.ts"
 import { actionOf } from "../../storage/events.ts"
 import { outboxSinkOf } from "../../storage/operations/outbox.ts"
+import type { UnconfirmedPayment } from "../../storage/operations/set-aside/unconfirmed.ts"
 import type { WorkItem } from "../delivery/work-item.ts"
 import { OwnedNetwork } from "../ownership/owned-network.ts"
 import { NetworkMonitors } from "./monitors.ts"
@@ -54,7 +56,7 @@ export const makeConfirmer = Effect.fnUntraced(function* (
 ) {
   const { network, owner, storage, status } = yield* OwnedNetwork
   const monitors = yield* NetworkMonitors
-  const { confirmationsOf, networkWait, ledgers } = monitors
+  const { confirmationsOf, networkWait, ledgers, payments } = monitors
   /** The source's last report, and the last whole primary that was committed then. */
   let known: { readonly depth: ChainDepth; readonly ofNetwork: NetworkDepth; readonly committed: number } | null = null
   /** The recipients that may have unconfirmed deliveries. */
@@ -93,9 +95,29 @@ export const makeConfirmer = Effect.fnUntraced(function* (
     return Math.min(known.committed, newestConfirmed(known.depth, confirmations) ?? -Infinity)
   }
 
+  /** Sets aside the payments up to a primary that an edit has stopped selecting while they waited for a ledger. */
+  const setAsideUnselected = Effect.fnUntraced(function* (recipient: string, upTo: number) {
+    if (payments?.mayKeep(recipient) !== true) return
+    for (let after: UnconfirmedPayment | undefined; ;) {
+      const page: ReadonlyArray<UnconfirmedPayment> = yield* storage.unconfirmedPayments(network, {
+        recipient,
+        upTo,
+        after,
+        limit: PAGE,
+      })
+      const unselected = yield* Effect.filter(page, (one) => Effect.map(payments.isStillSelected(one), (is) => !is))
+      if (unselected.length > 0) yield* storage.setAsideUnconfirmed(owner, unselected, payments)
+      if (page.length < PAGE) return
+      after = page.at(-1)
+      yield* Effect.yieldNow
+    }
+  })
+
   const release = Effect.gen(function* () {
     isDue = false
     const warned = new Set<string>()
+    /** The primary up to which each recipient's payments are judged. */
+    const judged = new Map<string, number>()
     while (true) {
       status.unconfirmed = yield* storage.oldestUnconfirmed(network)
       waiting = new Set(status.unconfirmed.map(({ recipient }) => recipient))
@@ -108,6 +130,8 @@ export const makeConfirmer = Effect.fnUntraced(function* (
           warned.add(recipient)
           yield* warnOfRemoval(recipient, primary)
         }
+        if (upTo > (judged.get(recipient) ?? -1)) yield* setAsideUnselected(recipient, upTo)
+        judged.set(recipient, upTo)
         const rows = yield* storage.releaseConfirmed(owner, { recipient, upTo, limit: PAGE })
         yield* dispatch(rows.map((row) => ({ row, slot: null, span: null })))
         hasReleased = true

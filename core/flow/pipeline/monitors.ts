@@ -1,10 +1,28 @@
-import { Context } from "effect"
+import { Context, type Effect } from "effect"
 import type { ChainDepth, Confirmations } from "../../model/confirmations.ts"
 import type { Cursor } from "../../model/cursor.ts"
+import type { Doubt } from "../../model/set-aside.ts"
+import type { NewMatch } from "../../rules/gates/emission.ts"
+import type { LedgerTerms } from "../../storage/operations/set-aside/screen.ts"
+import type { UnconfirmedPayment } from "../../storage/operations/set-aside/unconfirmed.ts"
 import type { InterestVersions } from "./interest-versions.ts"
 import type { CompiledMonitor, MatchReport } from "./matcher.ts"
 import type { TrackedMonitor } from "./skipped.ts"
 import type { Recipients } from "../../rules/gates/fold.ts"
+
+/** What a pipeline needs to set payments aside. */
+export interface PaymentJudge extends LedgerTerms {
+  /**
+   * Notes in the doubt of a match whether a monitor of another network on the chain gives the payment to a ledger.
+   * @param includesOwnNetwork for old blocks, in which the matches of this network's other monitors may be pruned
+   */
+  readonly askOthers: <Match extends Pick<NewMatch, "monitor" | "cursor" | "time" | "payload" | "doubt">>(
+    match: Match & Partial<Pick<NewMatch, "sinks">>,
+    includesOwnNetwork?: boolean,
+  ) => Effect.Effect<Match>
+  /** Whether a payment that has waited for confirmations is still selected, by its own monitor or by one with a ledger. */
+  readonly isStillSelected: (payment: UnconfirmedPayment) => Effect.Effect<boolean>
+}
 
 /** What a pipeline reads and reports about the monitors of its network. */
 export class NetworkMonitors extends Context.Service<
@@ -34,6 +52,10 @@ export class NetworkMonitors extends Context.Service<
       /** Whether a recipient gets the matches of an enabled payment monitor. */
       readonly getsPayments: (recipient: string) => boolean
     }
+    /** A pipeline that delivers nothing, such as that of a backtest, has none, and stores all matches as they are. */
+    readonly payments?: PaymentJudge
+    /** Is told of each match with a doubt, if there are no `payments`. */
+    readonly onDoubt?: ((matchId: string, doubt: Doubt) => void) | undefined
     /** For a new monitor of a watch, until it takes effect: the primary after which it must judge. */
     readonly sinceOf: (monitor: string) => number | undefined
     readonly isDerived?: (monitor: string) => boolean

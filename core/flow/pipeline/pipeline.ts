@@ -48,6 +48,7 @@ export interface Pipeline extends Pick<
   /** Enqueues a batch of the source. Waits while the processor's queue is full. */
   readonly emit: (batch: SourceBatch) => Effect.Effect<void>
   readonly late: Processor["late"]
+  readonly commitLate: Processor["commitLate"]
   readonly storeDecoding: Processor["storeDecoding"]
   /** Stores a step of a backfill. Returns whether storage took it, or null if the pipeline closed before that was known. */
   readonly backfill: (step: BackfillStep) => Effect.Effect<boolean | null>
@@ -235,6 +236,7 @@ export const makePipeline = Effect.fnUntraced(function* (
   return {
     emit: processor.emit,
     late: processor.late,
+    commitLate: processor.commitLate,
     storeDecoding: processor.storeDecoding,
     backfill: (step) => orNullIfClosed(processor.backfill(step)),
     judge: (reevaluation) => orNullIfClosed(processor.judge(reevaluation)),

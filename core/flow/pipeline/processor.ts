@@ -10,7 +10,7 @@ import { type Cursor, formatCursor } from "../../model/cursor.ts"
 import { type NetworkFault, OwnedNetwork } from "../ownership/owned-network.ts"
 import type { Decoding, LateBatch, SourceBatch } from "../../plugin/contract/source.ts"
 import { activeSpan, inSpan, type SpanOptions } from "../../plugin/tracing.ts"
-import type { BackfillStep, Storage } from "../../storage/storage.ts"
+import type { BackfillStep, LateCommitInput, Storage } from "../../storage/storage.ts"
 import { ActivityCounter } from "./activity.ts"
 import { makeAlerts } from "./alerts/alerts.ts"
 import { BlockTimes } from "./alerts/block-times.ts"
@@ -40,6 +40,8 @@ export interface Processor {
    * ends if `run` ends first.
    */
   readonly judge: (reevaluation: Reevaluation) => Effect.Effect<boolean>
+  /** Stores matches of committed blocks between two batches, as they are. Never ends if `run` ends first. */
+  readonly commitLate: (input: Pick<LateCommitInput, "anchors" | "matches">) => Effect.Effect<boolean>
   /** Stores whether a monitor decodes events that no batch holds, between two batches. Never ends if `run` ends first. */
   readonly storeDecoding: (monitor: TrackedMonitor, decoding: Decoding, primary: number) => Effect.Effect<void>
   /** Sets the source that is asked for the times of blocks. */
@@ -205,6 +207,7 @@ export const makeProcessor = Effect.fnUntraced(function* (
     emit,
     late: emitLate,
     backfill: (step) => inTurn(commitLate({ anchors: [], matches: [], backfill: step })),
+    commitLate: (input) => inTurn(commitLate(input)),
     judge: (reevaluation) => inTurn(Effect.andThen(flush, commitReevaluation(reevaluation, alerts, commitLate))),
     storeDecoding: (monitor, decoding, primary) =>
       noteDecoding(new Map([[monitor.id, monitor]]), [decoding], primary).pipe(

@@ -50,6 +50,8 @@ export interface Backtest {
   readonly since?: number
   /** The recorders that make tests, by monitor id. */
   readonly recorders?: ReadonlyMap<string, Recorder>
+  /** Is told of each payment with a doubt, before its match is emitted. */
+  readonly onDoubt?: NetworkMonitors["Service"]["onDoubt"]
   /** Builds a source for this backtest alone, so that its failures do not bench the network's nodes. */
   readonly source: Effect.Effect<Source<unknown>, SourceError, Scope.Scope>
 }
@@ -163,6 +165,7 @@ const run = Effect.fnUntraced(function* (
     start,
     source: blockAt ? { blockAt } : {},
     onFailure,
+    onDoubt: backtest.onDoubt,
   })
 
   const onBatch = Effect.fnUntraced(function* (batch: SourceBatch) {

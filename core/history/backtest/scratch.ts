@@ -91,6 +91,7 @@ export const openScratch = Effect.fnUntraced(function* (options: {
   readonly start: Cursor
   readonly source: Pick<Source<unknown>, "blockAt">
   readonly onFailure: NetworkMonitors["Service"]["onPredicateFailure"]
+  readonly onDoubt?: NetworkMonitors["Service"]["onDoubt"]
 }): Effect.fn.Return<Scratch, unknown, Scope.Scope> {
   const network = options.network.id
   const storage = Context.get(yield* Layer.build(layerSqlite(":memory:")), Storage)
@@ -111,7 +112,7 @@ export const openScratch = Effect.fnUntraced(function* (options: {
   )
   const status = new NetworkStatus()
   const metrics = new NetworkMetrics(network, yield* Effect.context<never>())
-  const monitors = monitorsOf(options.monitors, options.onFailure)
+  const monitors = { ...monitorsOf(options.monitors, options.onFailure), onDoubt: options.onDoubt }
   const forkGone = yield* Deferred.make<never, Conflict>()
   const values = new ValueBuffer("even")
   const pipeline = yield* makePipeline(

@@ -2,7 +2,7 @@ import { Effect, Struct } from "effect"
 import { noReplayReasons } from "../../definitions/error.ts"
 import { type DeadLetterRow, kindsOf, type LetterFilter } from "../../storage/dead-letter.ts"
 import type { StorageError } from "../../storage/error.ts"
-import { isUnjudged } from "../../storage/letter-reason.ts"
+import { isUnjudged, setAsideIn } from "../../storage/letter-reason.ts"
 import { Storage } from "../../storage/storage.ts"
 import { mergedLetters } from "./letter-pages.ts"
 import { Probation } from "../../flow/delivery/attempt-policy.ts"
@@ -48,13 +48,13 @@ interface Choice {
 /** Dead letters per counting query, which keeps it to a few ms. */
 const STEP = 10_000
 
+const SET_ASIDE = "a payment that is set aside is sent only if you name it by its ID or its recipient"
+
 /** Chooses the oldest replayable dead letters, up to `first`. */
-const chooseLetters = Effect.fnUntraced(function* ({
-  filter,
-  after,
-  first,
-  refusalOf,
-}: BulkReplay): Effect.fn.Return<Choice, StorageError, Storage> {
+const chooseLetters = Effect.fnUntraced(function* (
+  { filter, after, first, refusalOf }: BulkReplay,
+  skipped: Skipped,
+): Effect.fn.Return<Choice, StorageError, Storage> {
   const storage = yield* Storage
   const counts = yield* storage.deadLetterCounts(filter.network)
   const sinks = new Set(counts.map(({ sink }) => sink).filter((sink) => [undefined, sink].includes(filter.sink)))
@@ -79,6 +79,10 @@ const chooseLetters = Effect.fnUntraced(function* ({
   while (letters.length < first) {
     const oldest = yield* next
     if (oldest === undefined) return { letters, end: null, passed }
+    if (setAsideIn(oldest.reason) !== undefined) {
+      skipped.add(SET_ASIDE)
+      continue
+    }
     const letter = Struct.pick(oldest, ["seq", "sink", "died", "monitor", "matchId", "cursor"])
     letters.push({ ...letter, isJudged: !isUnjudged(oldest) })
   }
@@ -147,7 +151,7 @@ export const replayAll = Effect.fnUntraced(function* (
   what: BulkReplay,
 ): Effect.fn.Return<BulkOutcome, NetworkFault, Storage> {
   const skipped = new Skipped()
-  const { letters, end: chosen, passed } = yield* chooseLetters(what)
+  const { letters, end: chosen, passed } = yield* chooseLetters(what, skipped)
   let firstLeft: number | null = null
   const counts = { delivered: 0, matched: 0, unmatched: 0, failed: 0 }
   const { toSend = [], toJudge = [] } = Object.groupBy(letters, ({ isJudged }) =>

@@ -15,6 +15,7 @@ import { type NetworkFault, OwnedNetwork } from "../../flow/ownership/owned-netw
 import { type DeliveryServices, Senders } from "../../flow/delivery/senders.ts"
 import type { SinkHandle } from "../../flow/sinks/sink-handle.ts"
 import { type DeadLetterRow, type NoReplay, noReplay } from "../../storage/dead-letter.ts"
+import { setAsideIn } from "../../storage/letter-reason.ts"
 import { type DeliveryOutcome, Storage } from "../../storage/storage.ts"
 import { outboxSinkOf } from "../../storage/operations/outbox.ts"
 
@@ -238,7 +239,7 @@ export const makeReplays = Effect.fnUntraced(function* (
     if (refusal !== null) return { _tag: "Left", reason: refusal }
     if (policy.next(handle.runtime!) === null) return { _tag: "Left", reason: sinkDown(sink) }
     const letter = yield* storage.deadLetter(network, seq)
-    if (letter === null || (isAutomatic && !letter.autoReplay)) return notFound
+    if (letter === null || (isAutomatic && !letter.autoReplay) || setAsideIn(letter.reason)) return notFound
     const inLogs = Effect.annotateLogs({ network, sink, monitor: letter.monitor, match: letter.matchId })
     if (isAutomatic && letter.kind === "retracted") return yield* inLogs(retract(letter, policy, during))
     const why = noReplay(letter)

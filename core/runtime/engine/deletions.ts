@@ -1,7 +1,7 @@
 /*
  * Deletes monitors, sinks, networks, routes and silences without silently dropping what receivers are still owed. A
  * monitor, sink or network with a backlog, such as undelivered matches or dead letters, is refused unless the caller
- * passes `discard`. A running pipeline can add to a backlog after it was counted, so:
+ * passes `discard`. A monitor with a ledger is never refused, and its network keeps the backlog. A running pipeline can add to a backlog after it was counted, so:
  *
  * - A sink is checked and deleted while this process's pipelines are closed.
  * - A monitor's backlog is discarded while its network's pipeline is closed.
@@ -18,6 +18,9 @@ import type { Storage } from "../../storage/storage.ts"
 import type { ResourceChanges } from "../../storage/stored.ts"
 import type { CheckedSet } from "../../definitions/check/definitions.ts"
 import type { Deleted } from "../../definitions/seeds/prune.ts"
+import { idOf } from "../../definitions/catalog/monitor-table.ts"
+import { paymentLedgersOf } from "../../definitions/warnings/ledgers.ts"
+import { hasUnreadBlocks } from "../../storage/operations/set-aside/ended-definitions.ts"
 import { Conflict, type NotFound } from "../../definitions/error.ts"
 import { lostSinks } from "../../definitions/consequences/lost-sinks.ts"
 import { notesOfDeleted } from "../../definitions/moves/chains.ts"
@@ -119,13 +122,25 @@ export const makeDeletions = Effect.fnUntraced(function* (
   const waitingOf = (monitors: Iterable<string>) =>
     waitingEventsOf(parts, monitors, (network) => supervisors.get(network)?.waitingEvents())
 
+  /** Whether a monitor has a ledger. Its deletion may be an emergency, and its backlog outlives it. */
+  const setsAside = (monitor: string): boolean => {
+    const entry = catalog.monitors.get(monitor)
+    return entry !== undefined && paymentLedgersOf(parts, entry).length > 0
+  }
+
   /** What a deletion would drop, in words; null if nothing. */
   const backlogOf = Effect.fnUntraced(function* (by: BacklogFilter, isEnding?: (monitor: string) => boolean) {
     // Read first, because these alerts and events turn into a backlog.
     const hasAlerts = by.monitor === undefined && (yield* hasAlertsToResolve(by, isEnding))
     const waiting = by.monitor === undefined ? undefined : (yield* waitingOf([by.monitor])).get(by.monitor)
     const { owed, unconfirmed, dead, actions } = yield* storage.debts(by)
+    const ended = by.network === undefined || by.sink !== undefined ? [] : yield* storage.endedDefinitions(by.network)
+    const isEndingPayments =
+      by.network !== undefined && catalog.enabledMonitorsOf(by.network).some((entry) => setsAside(idOf(entry)))
     const remaining = [
+      ...(isEndingPayments || ended.some(hasUnreadBlocks)
+        ? ["has blocks to read for an edited or deleted payment monitor"]
+        : []),
       ...(waiting ? [`has ${waitingText(waiting)}`] : []),
       ...(hasAlerts ? ["has alerts to resolve"] : []),
       ...(owed > 0 ? [`has a backlog of ${counted(owed, "delivery", "deliveries")}`] : []),
@@ -163,7 +178,7 @@ export const makeDeletions = Effect.fnUntraced(function* (
     const network = catalog.monitors.get(id)?.stored.definition.network
     const label = `monitor "${id}"`
     if (network === undefined || !discard) {
-      yield* requireNoBacklog(label, { monitor: id }, discard)
+      if (!setsAside(id)) yield* requireNoBacklog(label, { monitor: id }, discard)
       yield* commit({ deleteMonitors: [id] })
     } else {
       yield* ownedHere(network)
@@ -269,8 +284,8 @@ export const makeDeletions = Effect.fnUntraced(function* (
     const reasons: Array<string> = []
     for (const kind of ["network", "sink", "monitor"] as const) {
       for (const id of kind !== "monitor" || hasAnyBacklog ? deleted[kind] : waiting.keys()) {
-        // It goes with its address, and its backlog is still delivered.
-        if (kind === "monitor" && catalog.watches.isDerived(id)) continue
+        // A derived monitor goes with its address. Its backlog is still delivered, like that of a ledger's monitor.
+        if (kind === "monitor" && (catalog.watches.isDerived(id) || setsAside(id))) continue
         const backlog = yield* backlogOf({ [kind]: id }, (monitor) => ending.has(monitor))
         if (backlog !== null && reasons.push(`${kind} "${id}" still ${backlog}`) === MAX_BACKLOGS_SHOWN) break
       }

@@ -1,4 +1,29 @@
+/* What a change that ends a monitor's definition must do, so that no payment falls between the old and the new one. */
 import type { Catalog, MonitorEntry } from "../../definitions/catalog/catalog.ts"
+import { paymentLedgersOf } from "../../definitions/warnings/ledgers.ts"
+import type { EndingDefinition } from "../../storage/operations/set-aside/ended-definitions.ts"
+import type { ResourceChanges } from "../../storage/stored.ts"
+import type { EngineParts } from "./apply.ts"
+
+/**
+ * The running definitions of payment monitors that a change edits or deletes. A move to another network reports the blocks
+ * that it skips by itself. Call it before the change reaches the catalog.
+ */
+export const definitionsEndedBy = (
+  parts: EngineParts,
+  { putMonitors = [], deleteMonitors = [] }: ResourceChanges,
+): ReadonlyArray<EndingDefinition> => {
+  const { monitors } = parts.catalog
+  const edited = putMonitors.flatMap(({ definition: { id, network }, matchRevision }) => {
+    const before = monitors.get(id)?.stored
+    return before?.definition.network === network && before.matchRevision !== matchRevision ? id : []
+  })
+  return [...edited, ...deleteMonitors].flatMap((id) => {
+    const entry = monitors.get(id)
+    const ledgers = entry?.stored.definition.enabled ? paymentLedgersOf(parts, entry) : []
+    return ledgers.length === 0 ? [] : { definition: entry!.stored.definition, ledgers }
+  })
+}
 
 /**
  * The networks on which a change ends one monitor and begins or edits another, as a rename does. Their pipelines must be

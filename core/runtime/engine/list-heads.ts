@@ -6,13 +6,13 @@ import type { EngineParts } from "./apply.ts"
 const RECENT_ENTRIES = 100
 
 /**
- * Waits until the networks' owners have found the heads of the changes of lists so far, so that a block which is mined next
+ * Waits until the networks' owners have found the heads of the changes of lists and payment monitors so far, so that a block which is mined next
  * counts as mined after them. It does not wait for a network that is paused or has no owner. While a node is down, only the
  * first change waits.
  */
 export const untilListHeadsFound = Effect.fnUntraced(
   function* ({ catalog, storage }: EngineParts) {
-    const networks = [...catalog.totals].flatMap(([id, { listsOfParties }]) => (listsOfParties.size > 0 ? [id] : []))
+    const networks = [...catalog.networks.keys()]
     const { seq, headsFound } = catalog.lists
     while (networks.length > 0) {
       const found = headsFound.next
@@ -23,5 +23,5 @@ export const untilListHeadsFound = Effect.fnUntraced(
     }
   },
   // The change is stored, so it must not seem to have failed.
-  Effect.catchTag("StorageError", ({ message }) => Effect.logDebug(`the heads of lists are not awaited: ${message}`)),
+  Effect.catchTag("StorageError", ({ message }) => Effect.logDebug(`the heads of changes are not awaited: ${message}`)),
 )

@@ -20,7 +20,7 @@ import { logWarnings } from "../../definitions/warnings/warnings.ts"
 import { Conflict } from "../../definitions/error.ts"
 import { differenceOf } from "../../definitions/catalog/resource-sync.ts"
 import { apply, type EngineParts, failedSinks, reopenedBy, retry } from "./apply.ts"
-import { networksWithHandover } from "./handovers.ts"
+import { definitionsEndedBy, networksWithHandover } from "./handovers.ts"
 import { keepWaits } from "./kept-waits.ts"
 import { readSubscribers } from "./stand-in.ts"
 
@@ -65,8 +65,9 @@ export const makeWriter = Effect.fnUntraced(function* (parts: EngineParts) {
   /** Stores a change with its audit rows. The caller then applies it. Call it within `exclusively`. */
   const commit = Effect.fnUntraced(function* (changes: ResourceChanges) {
     const audit = yield* rowsOfChange(parts, changes, requester)
+    const endingDefinitions = definitionsEndedBy(parts, changes)
     const stamps = { basedOn: known.stamp, next: crypto.randomUUID() }
-    const version = yield* storage.change({ ...changes, audit, basedOn: known.version, stamps })
+    const version = yield* storage.change({ ...changes, endingDefinitions, audit, basedOn: known.version, stamps })
     if (requester.operation !== null && audit.length > 0) requester.operation.isCommitted = true
     if (changes.lists?.length || changes.deleteLists?.length || changes.inheritances?.length) yield* syncLists
     if (version !== known.version) known = { version, stamp: stamps.next }

@@ -18,7 +18,7 @@ export const makeOutboxDeliveries = Effect.gen(function* () {
   const { waits, condition } = yield* SupervisedNetwork
 
   /**
-   * Tells which actions must wait for such a match, which may have been read with fewer confirmations than the network has
+   * Tells which recipients must wait for such a match, which may have been read with fewer confirmations than the network has
    * now. If a wait of 12 moves from an action to the network at head 105, a replay of block 100 still waits for block 112.
    */
   const readWaitTerms = Effect.map(
@@ -40,6 +40,7 @@ export const makeOutboxDeliveries = Effect.gen(function* () {
   })
 
   return {
+    readWaitTerms,
     /** Delivers the backlog that a process without an outbox left for the outbox sink. Call it before a pipeline opens. */
     deliverBacklog: Effect.gen(function* () {
       if (storage.outbox === undefined || outboxSinkOf(storage) === undefined) return

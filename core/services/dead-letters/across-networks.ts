@@ -17,6 +17,13 @@ export interface DiscardOptions {
 export interface ReplayOptions {
   /** Sends the events on which a read, a predicate or a gate failed as they are, although they may not be matches. */
   readonly sendUnjudged?: boolean
+  /**
+   * Sends only the payments to this address that are set aside. If the address has been listed again, it may have a new
+   * owner, so they are skipped.
+   */
+  readonly recipient?: string
+  /** Sends only this payment, which is set aside. */
+  readonly paymentId?: string
 }
 
 /** The result of a bulk replay. */

@@ -2,8 +2,12 @@ import { Effect, Fiber, Layer, Struct } from "effect"
 import { counted } from "../../base/format.ts"
 import { byDefinition } from "../../flow/delivery/attempt-policy.ts"
 import { type DeadLetterRow, type LetterFilter, noReplay } from "../../storage/dead-letter.ts"
-import { isUnjudged } from "../../storage/letter-reason.ts"
-import { type Owner, Storage } from "../../storage/storage.ts"
+import { actionOf } from "../../storage/events.ts"
+import { FEED_LEDGER } from "../../model/set-aside.ts"
+import type { Ownership } from "../../runtime/network/lifecycle.ts"
+import { sendNamedPayments, sendPayment } from "./set-aside.ts"
+import { isUnjudged, setAsideIn } from "../../storage/letter-reason.ts"
+import { Storage } from "../../storage/storage.ts"
 import {
   deadLetterCursor,
   deadLetterId,
@@ -67,7 +71,9 @@ const make = Effect.gen(function* () {
 
   const networks = (selection: LetterSelection) => Effect.flatMap(checked(selection), storage.letterNetworks)
 
-  const refusalOf = (sink: string): string | null => sinkRefusal(sink, sinks.handle(sink))
+  /** The feed and single actions have dead letters only of payments that are set aside, and are always there. */
+  const refusalOf = (sink: string): string | null =>
+    sink === FEED_LEDGER || actionOf(sink) !== null ? null : sinkRefusal(sink, sinks.handle(sink))
 
   const requireAvailable = (sink: string): Effect.Effect<void, Conflict> => {
     const reason = refusalOf(sink)
@@ -86,7 +92,8 @@ const make = Effect.gen(function* () {
     Effect.map(isUnderWay(network), (underway) => (letter: DeadLetterRow): DeadLetter => {
       const row = Struct.omit(letter, ["cause", "autoReplay"])
       const whyNot = noReplay(row) ?? (refusalOf(row.sink) !== null || underway(row.seq) ? "CONFLICT" : null)
-      return { ...row, id: deadLetterId(row), replayable: whyNot === null, whyNot }
+      const setAside = setAsideIn(row.reason)
+      return { ...row, id: deadLetterId(row), replayable: whyNot === null, whyNot, ...(setAside && { setAside }) }
     })
 
   const readPage = Effect.fnUntraced(function* (filters: ReadonlyArray<LetterFilter>, after: number, limit: number) {
@@ -103,20 +110,25 @@ const make = Effect.gen(function* () {
 
   /** Discards dead letters, and warns of those among `retractions`. */
   const discardHeld = Effect.fnUntraced(function* (
-    owner: Owner,
+    { owner, decide }: Ownership,
     seqs: ReadonlyArray<number>,
     retractions: ReadonlyArray<DeadLetterRow>,
   ) {
-    const discarded = yield* storage.discard(owner, seqs)
+    const payments = yield* storage.setAsideAmong(seqs)
+    for (const seq of payments) yield* decide(seq, "discarded")
+    const discarded = payments.length + (yield* storage.discard(owner, seqs))
     if (discarded > 0) yield* warnOfDiscarded(retractions.filter(({ seq }) => seqs.includes(seq)))
     return discarded
   })
 
   const ofNetwork: NetworkLetters = {
-    replayAll: Effect.fn("DeadLetters.replayAll")(function* (selection, first, after, { sendUnjudged = false }) {
-      const { replays, judge } = yield* ownershipOf(selection.network)
+    replayAll: Effect.fn("DeadLetters.replayAll")(function* (selection, first, after, options) {
+      const { sendUnjudged = false, recipient, paymentId } = options
+      const { replays, judge, decide } = yield* ownershipOf(selection.network)
       const place = yield* placeOf(after)
       const filter = { ...(yield* checked(selection)), network: selection.network }
+      if (recipient !== undefined || paymentId !== undefined)
+        return yield* withStorage(sendNamedPayments(catalog, decide, filter, { recipient, paymentId }, first))
       if (filter.sink !== undefined) yield* requireAvailable(filter.sink)
       const what = { filter, after: place, first, refusalOf, judge, sendUnjudged }
       // Forked, so that the replay continues if the caller goes away.
@@ -125,7 +137,7 @@ const make = Effect.gen(function* () {
     }),
 
     discardAll: Effect.fn("DeadLetters.discardAll")(function* (selection, { first = Infinity, until }) {
-      const { owner, replays } = yield* ownershipOf(selection.network)
+      const ownership = yield* ownershipOf(selection.network)
       const filter = { ...(yield* checked(selection)), network: selection.network }
       // Limit it to the current count: the operator has not seen dead letters that arrive meanwhile.
       let left = Math.min(first, yield* storage.deadLetterCount(filter))
@@ -138,8 +150,8 @@ const make = Effect.gen(function* () {
         after = keys.at(-1)![1]
         const seqs = keys.flatMap(([seq, , createdAt]) => (createdAt > (until?.getTime() ?? Infinity) ? [] : [seq]))
         left = seqs.length === 0 ? 0 : left - seqs.length
-        discarded += yield* replays.holding(seqs, (held) =>
-          held.length === 0 ? Effect.succeed(0) : discardHeld(owner, held, retractions),
+        discarded += yield* ownership.replays.holding(seqs, (held) =>
+          held.length === 0 ? Effect.succeed(0) : discardHeld(ownership, held, retractions),
         )
       }
       yield* Effect.logInfo(`${counted(discarded, "dead letter was", "dead letters were")} discarded on request`).pipe(
@@ -186,13 +198,15 @@ const make = Effect.gen(function* () {
 
     replay: Effect.fn("DeadLetters.replay")(function* (id, { sendUnjudged = false } = {}) {
       const { network, seq } = yield* keyOf(id)
-      const { replays, judge } = yield* ownershipOf(network)
+      const { replays, judge, decide } = yield* ownershipOf(network)
       const letter = yield* storage.deadLetter(network, seq)
       if (letter === null) return yield* missing(id)
       const code = noReplay(letter)
       if (code !== null) return yield* new NotReplayable({ id, code })
       if (replays.isUnderWay(seq)) return yield* underWay(id)
       yield* requireAvailable(letter.sink)
+      if (setAsideIn(letter.reason) !== undefined)
+        return (yield* sendPayment(decide, seq)) ? { delivered: true, deadLetter: null } : yield* missing(id)
       const failedAgain = Effect.gen(function* () {
         const kept = yield* storage.deadLetter(network, seq)
         return { delivered: false, deadLetter: kept === null ? null : (yield* viewsOf(network))(kept) }
@@ -223,11 +237,11 @@ const make = Effect.gen(function* () {
 
     discard: Effect.fn("DeadLetters.discard")(function* (id) {
       const { network, seq } = yield* keyOf(id)
-      const { owner, replays } = yield* ownershipOf(network)
+      const ownership = yield* ownershipOf(network)
       const letter = yield* storage.deadLetter(network, seq)
       const retractions = yield* neededRetractions(storage, letter === null ? [] : [letter])
-      const discarded = yield* replays.holding([seq], (held): Change<number> =>
-        held.length === 0 ? Effect.fail(underWay(id)) : discardHeld(owner, held, retractions),
+      const discarded = yield* ownership.replays.holding([seq], (held): Change<number> =>
+        held.length === 0 ? Effect.fail(underWay(id)) : discardHeld(ownership, held, retractions),
       )
       if (discarded === 0) return yield* missing(id)
       yield* Effect.logInfo("a dead letter was discarded on request").pipe(Effect.annotateLogs({ network }))

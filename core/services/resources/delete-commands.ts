@@ -112,6 +112,7 @@ export const makeDeleteCommands = Effect.fnUntraced(function* (
           yield* logDeletion("monitor", id, discard)
         }),
       )
+      yield* engine.untilBoundariesFixed
     }),
     deleteSink: Effect.fn("Resources.deleteSink")(function* (id, { discard = false } = {}) {
       yield* engine.exclusively(

@@ -26,7 +26,7 @@ export interface ListSummary {
   readonly id: string
   readonly count: number
   readonly revision: string
-  /** Only in the result of a change: which waiting payments a removed token loses, and how to get them. */
+  /** Only in the result of a change: how it puts payments at risk. */
   readonly warning?: string
   readonly contains: (value: string) => boolean
   /** The members in the order in which they were first added; null if the list never had the value `after`. */
@@ -49,8 +49,9 @@ const ListEdit = Schema.Struct({
   ),
   /**
    * With true, the whole change counts only after each network's current head. With false, it counts in all unread blocks.
-   * The default is like false, except that a payment monitor's removed recipients and senders keep the blocks already mined.
-   * A blocked sender counts as a sender, so remove one with false if you want their waiting payments.
+   * The default is like false, except for payment monitors: their removed recipients and senders keep the blocks already
+   * mined, and the payments that a removal decides about are set aside. With either value, the removal is your own decision,
+   * so nothing is set aside for it. That also works for a value that has already left.
    *
    * With true, the call fails if no node tells the head. If the head is block 100, a removed address counts through block
    * 100, and an added one from 101. Restarts, reorgs, rewinds and backfills keep that boundary. Queries of the list, pending
@@ -58,11 +59,10 @@ const ListEdit = Schema.Struct({
    */
   afterHead: Schema.optional(Schema.Boolean),
   /**
-   * A list that the removed values join in the same block. It needs `afterHead`.
+   * A list that the removed values join in the same block.
    *
-   * If you move an address with two calls instead, a payment that is read between them counts for both lists or for neither,
-   * and a later backfill credits both. Across two networks, giving `afterHead` to only one of the calls can credit a waiting
-   * deposit twice.
+   * If you move an address with two calls instead, a payment that is read between them is set aside or counts for both
+   * lists. Across two networks, giving `afterHead` to only one of the calls can credit a waiting deposit twice.
    */
   moveTo: Schema.optional(ResourceId),
 })
@@ -83,8 +83,7 @@ export interface ListCommands {
    * Adds values to a list and removes others, in one transaction. It is safe to repeat.
    *
    * If a payment monitor uses the list, the call waits up to 5 seconds for the chain's head, up to which a removed address
-   * still counts. Without an answer it succeeds, and the times of the blocks decide later. The address may then count for
-   * about two seconds too long, or six blocks on Bitcoin.
+   * still counts. Without an answer it succeeds, and the payments in the blocks that are in doubt are set aside.
    *
    * If a reorg or rewind makes a network reread blocks from before the change, an added value matches in all of them, and a
    * removed value in those before its removal. While a network catches up, an `absence` gate can report an added value as
@@ -124,11 +123,14 @@ const summaryOf = (id: string, list: List): ListSummary => ({
 const contradictionOf = (id: string, { since, afterHead = false, moveTo }: ListEdit): Problem | null => {
   if (afterHead && since !== undefined)
     return { path: "since", message: "it cannot be combined with afterHead; make two changes" }
-  if (!afterHead && moveTo !== undefined) return { path: "moveTo", message: "it needs afterHead: true" }
   return moveTo === id ? { path: "moveTo", message: "expected another list" } : null
 }
 
 const quoted = (values: ReadonlyArray<string>): string => firstFew(values, MAX_PROBLEMS, (value) => `'${value}'`)
+
+/** Whether payments are set aside because a value has left a list. */
+const isRemembered = (list: List, value: string): boolean =>
+  list.rememberedRemovals(list.values.indexOf(value)).length > 0
 
 const hasEffect = ({ isNew, add, remove }: ListChange): boolean => isNew || add.length + remove.length > 0
 
@@ -205,14 +207,18 @@ export const makeListCommands = Effect.fnUntraced(function* (
     const both = removed.filter((value) => added.has(value))
     if (both.length > 0)
       return yield* refuse({ path: "remove", message: `${quoted(both)} cannot be both added and removed` })
+    const placeOf = (changed: string) => {
+      const { networks, recordsHeadOn } = usersOf(changed)
+      if (afterHead === undefined) return { id: changed, networks, recordsHeadOn }
+      const ofBoth = new Set([...usersOf(id).networks, ...usersOf(moveTo ?? id).networks])
+      return { id: changed, networks: [...ofBoth], forgets: true }
+    }
     const change: ListChange = {
-      id,
+      ...placeOf(id),
       // `since` also applies to values that are already members.
       add: [...added].filter((value) => since !== undefined || !list.has(value)),
-      remove: removed.filter((value) => list.has(value)),
+      remove: removed.filter((value) => list.has(value) || (afterHead !== undefined && isRemembered(list, value))),
       ...(since === undefined ? {} : { since: since.getTime() }),
-      networks: [...new Set([...usersOf(id).networks, ...usersOf(moveTo ?? id).networks])],
-      ...(afterHead === undefined && { recordsHeadOn: usersOf(id).recordsHeadOn }),
       isNew: false,
       isSeed: false,
     }
@@ -225,7 +231,7 @@ export const makeListCommands = Effect.fnUntraced(function* (
         message: `neither list holds ${quoted(strangers)}; only a member can be moved`,
       })
     }
-    return [change, { ...change, id: target.id, add: joining, remove: [] }]
+    return [change, { ...change, ...placeOf(target.id), add: joining, remove: [] }]
   })
 
   const changeAfterHead = Effect.fnUntraced(function* (id: string, edit: ListEdit) {

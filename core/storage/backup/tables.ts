@@ -24,6 +24,8 @@ export const NETWORK_TABLES = [
   "monitor_values",
   "monitor_revisions",
   "match_counts",
+  "set_aside_payments",
+  "ended_definitions",
   "blockwatcher_events",
 ]
 

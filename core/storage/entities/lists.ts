@@ -9,6 +9,7 @@ export const ListEntryEntity = defineEntity({
     list: p.text(),
     kind: p.text(),
     lines: p.text(),
+    forgets: p.integer().default(0),
   },
 })
 

@@ -27,6 +27,7 @@ export const PipelineEntity = defineEntity({
     isHeld: p.integer().fieldName("is_held").default(0),
     resumedHead: p.bigint("number").fieldName("resumed_head").nullable(),
     keepsReading: p.integer().fieldName("keeps_reading").default(0),
+    setsAsideFrom: p.bigint("number").fieldName("sets_aside_from").default(0),
   },
 })
 

@@ -40,7 +40,8 @@ import {
 type MatchKey = Pick<NewMatch, "id" | "cursor">
 
 /** A match that has passed the backfill's own gate, or that was stored before. */
-export interface BackfilledMatch extends MatchKey, Pick<NewMatch, "time" | "payload">, Pick<Match, "event" | "alert"> {
+export interface BackfilledMatch
+  extends MatchKey, Pick<NewMatch, "time" | "payload" | "doubt">, Pick<Match, "event" | "alert"> {
   /** Set if it comes from the database, and the backfill has not found it in the chain. */
   readonly isStored?: true
   /** Why the match is not sent, if it is not. It is then only reported if a sink lacks it. */
@@ -245,7 +246,12 @@ export function* addressMatches(
   const goesTo = (match: BackfilledMatch, sink: string): boolean => {
     const judge = ({ id, cursor }: MatchKey) => verdictOf(sink, cursor, lives.get(id), pruned)
     let verdict = judge(match)
-    if (verdict === "has") return false
+    // A payment that is set aside has a fault of its own, and one that was discarded needs none.
+    if (
+      verdict === "has" ||
+      lives.get(match.id)?.recipients.some((one) => one.isSetAside && one.state !== "cancelled" && one.sink === sink)
+    )
+      return false
     if (verdict !== "deadLetter" && match.lookalikes?.some((other) => judge(other) !== "lacks")) verdict = "EDITED"
     if (verdict !== "deadLetter" && mayHaveFromFormer(sink, match.cursor)) verdict = "RENAMED"
     const reason = match.obstacle ?? (isNewBeforeStart(match, verdict) ? "beforeStart" : verdict)
@@ -263,10 +269,11 @@ export function* addressMatches(
   }
 
   const address = (one: BackfilledMatch): ReadonlyArray<Addressed> => {
-    const { id, cursor, time, payload, isStored } = one
+    const { id, cursor, time, payload, isStored, doubt } = one
     const stored = lives.get(id)
     if (isStored && (!stored?.isCanonical || mayBeFailure(stored))) return []
-    const match = { id, monitor, revision, cursor, time, payload, sinks: sinks.filter((sink) => goesTo(one, sink)) }
+    const lacking = sinks.filter((sink) => goesTo(one, sink))
+    const match = { id, monitor, revision, cursor, time, payload, sinks: lacking, ...(doubt && { doubt }) }
     if (stored?.isCanonical) return match.sinks.length === 0 ? [] : [readdressed(match, stored)]
     return match.sinks.length === 0 && sinks.length > 0 ? [] : [{ match, life: newLife(one, stored) }]
   }

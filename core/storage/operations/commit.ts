@@ -1,6 +1,7 @@
 /*
  * Commits a batch of matches, on either database: `Storage.mint` and `Storage.mintLate`. Each match gets its life, passes
- * its gate (commit-gates.ts), and is stored with its feed position and one delivery for each sink.
+ * its gate (commit-gates.ts), and is stored with its feed position and one delivery for each sink. A payment may be
+ * set aside instead (set-aside/screen.ts).
  *
  * Invariants:
  * - A batch is stored in one transaction of the network's owner, with the cursor that covers it. So a crash can neither
@@ -32,6 +33,7 @@ import { type ActivityTerms, countActivity } from "./monitor-activity.ts"
 import { keepRecords } from "./networks.ts"
 import { newestLives } from "./newest-lives.ts"
 import { dropOvertakenReminders } from "./overtaken-reminders.ts"
+import { screenPayments } from "./set-aside/screen.ts"
 import { storeRelease, unsilence } from "./silenced.ts"
 import { addEvents } from "./unconfirmed.ts"
 
@@ -49,7 +51,7 @@ export const commitSql = {
   },
 }
 
-interface Terms extends RowTerms, ActivityTerms, HoldTerms, Pick<CommitInput, "onInsert"> {
+interface Terms extends RowTerms, ActivityTerms, HoldTerms, Pick<CommitInput, "onInsert" | "ledgers"> {
   /** Whether matches may be stored already, so that each must be looked up. */
   readonly mayExist: boolean
   readonly holdsCheckpoint: boolean
@@ -100,12 +102,8 @@ function* toCommit(
   return emissions
 }
 
-function* insert(
-  network: NetworkRow,
-  emissions: ReadonlyArray<Emission>,
-  terms: Terms,
-  now: number,
-): Writes<CommitResult> {
+function* insert(network: NetworkRow, found: ReadonlyArray<Emission>, terms: Terms, now: number): Writes<CommitResult> {
+  const emissions = yield* screenPayments(network.id, found, terms.ledgers, now)
   const { match, delivery, died, published } = countRows(emissions)
   let position = published === 0 ? 0 : network.takePositions(published)
   const rows = rowsOf(network.id, emissions, terms, {

@@ -11,6 +11,7 @@ import type { DeliveryRow } from "./deliveries.ts"
 import type { Hold, HoldTerms } from "./held-matches.ts"
 import type { JudgedEvent } from "./judged-events.ts"
 import type { Tallies } from "./monitor-activity.ts"
+import type { LedgerTerms } from "./set-aside/screen.ts"
 import type { Release } from "./silenced.ts"
 
 export interface CommitInput extends Partial<EventTerms>, HoldTerms {
@@ -37,11 +38,13 @@ export interface CommitInput extends Partial<EventTerms>, HoldTerms {
   readonly activity?: Tallies
   /** @internal As in `WaitTerms`. Only programs may omit it: the storage of an `OwnedNetwork` requires it. */
   readonly mustWait?: ((recipient: string) => boolean) | undefined
+  /** @internal Without it, no payment is set aside. */
+  readonly ledgers?: LedgerTerms | undefined
   /** Is called just before the rows are inserted, which takes longest. The transaction may still fail. */
   readonly onInsert?: (() => void) | undefined
 }
 
-export interface LateCommitInput extends Partial<EventTerms>, HoldTerms, Pick<CommitInput, "mustWait"> {
+export interface LateCommitInput extends Partial<EventTerms>, HoldTerms, Pick<CommitInput, "mustWait" | "ledgers"> {
   /** The anchors of the late matches. They are stored only for heights that have none. */
   readonly anchors: ReadonlyArray<Anchor>
   /** The `hash` of a match is null if its stream has none, and it then needs no anchor. */

@@ -77,7 +77,7 @@ export interface DeadLetterOperations {
 }
 
 /** The assignments that end a dead letter. */
-const NOT_DEAD = `died = NULL, dead_monitor = NULL, dead_kind = NULL, cause = NULL, auto_replay = NULL`
+export const NOT_DEAD = `died = NULL, dead_monitor = NULL, dead_kind = NULL, cause = NULL, auto_replay = NULL`
 
 /** The condition that a row which was found by its `seq` is a dead letter of this network. */
 const isLetterOf = (network: string) => sql`${unindexed("d.network")} = ${network} AND coalesce(d.died, 0) > 0`

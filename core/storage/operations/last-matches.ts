@@ -23,15 +23,15 @@ export interface LastMatchOperations {
   ) => Read<ReadonlyArray<{ readonly monitor: string; readonly revision: string; readonly count: number }>>
 }
 
-// An event may have a field with that name too, so the key is looked for in its place after the network.
-const WITH_PAYMENT = sql`'%"network":"' || network || '","payment_id":%'`
+/** The pattern of a payment's payload. An event may have a field with that name too, so the key is looked for after the network. */
+export const withPayment = (network = "network") => `'%"network":"' || ${network} || '","payment_id":%'`
 
 export const lastMatchSql = {
   lastMatches: sql`SELECT max(primary_pos), max(CASE WHEN revision <> $3
-      AND payload NOT LIKE ${WITH_PAYMENT} THEN primary_pos END)
+      AND payload NOT LIKE ${withPayment()} THEN primary_pos END)
     FROM matches ${indexedBy("matches_monitor_position")} WHERE network = $1 AND monitor = $2 AND ended = 0`,
   paymentsAfter: sql`SELECT monitor, revision, count(*) FROM matches ${indexedBy("matches_identity")}
-    WHERE network = $1 AND (primary_pos, secondary_pos) > ($2, $3) AND ended = 0 AND payload LIKE ${WITH_PAYMENT}
+    WHERE network = $1 AND (primary_pos, secondary_pos) > ($2, $3) AND ended = 0 AND payload LIKE ${withPayment()}
     GROUP BY monitor, revision`,
 }
 

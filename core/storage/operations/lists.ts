@@ -17,10 +17,12 @@ export interface ListChange {
   /** By network: the head after which the whole change counts. Elsewhere, it counts from what is not committed. */
   readonly heads?: ReadonlyMap<string, number>
   /**
-   * The networks that record their head at the change, because a payment monitor has recipients or senders in the list. For
-   * recipients, they include the other networks of that chain to or from whose ledgers a value may move.
+   * The networks that record their head at the change, because a payment monitor uses the list. For recipients, they
+   * include the other networks of that chain to or from whose ledgers a value may move.
    */
   readonly recordsHeadOn?: ReadonlyArray<string>
+  /** Set if the user has decided from when the removals count, so that no payment is set aside for them. */
+  readonly forgets?: boolean
   /** The change fails with `StaleResources` unless this is the newest entry of the list. */
   readonly revision?: number
   readonly isNew: boolean
@@ -44,6 +46,8 @@ export interface ListEntry {
   readonly kind: "create" | "add" | "remove" | "seed" | "unseed" | "delete"
   /** The values, one per line. An `add` without any announces that the network of its mark has inherited marks. */
   readonly lines: string
+  /** Whether it removes values with `afterHead`. */
+  readonly forgets?: boolean
 }
 
 /**
@@ -67,7 +71,10 @@ export interface ListMark {
   readonly isOpen: boolean
   /** Whether the change had a `since`, which is cleared once its past is read. */
   readonly isBackdated: boolean
-  /** The time of the change in ms, if it records the chain's head. `maxHead` is null until that is found. */
+  /**
+   * The time of the change in ms, if it records the chain's head. `maxHead` is null until that is found. `minHead` is -1 from
+   * the start if the network was paused or was reading history.
+   */
   readonly changedAt: number | null
   readonly minHead: number | null
   readonly maxHead: number | null
@@ -101,7 +108,10 @@ export interface ListOperations {
   /** Closes the marks `from` to `to`, inclusive. */
   readonly closeListMarks: (owner: Owner, from: number, to: number) => Write<void>
   readonly putListHeads: (owner: Owner, heads: ReadonlyArray<ListHeads>) => Write<void>
-  /** For each network that has an owner and is not paused or held: the time of the oldest of these entries that lacks its head. */
+  /**
+   * For each network that has an owner and is not paused or held: the time of the oldest of these entries, or of its ended
+   * definitions, whose head could still be found exactly.
+   */
   readonly headlessSince: (networks: ReadonlyArray<string>, after: number, upTo: number) => Read<ReadonlyArray<number>>
   /** Moves `addsFrom` of the marks back. With `isComplete`, their `since` is cleared. */
   readonly lowerListMarks: (
@@ -112,7 +122,7 @@ export interface ListOperations {
 
 const e = columnsOf(ListEntryEntity, "e")
 const m = columnsOf(ListMarkEntity, "m")
-const ENTRY = rowOf({ ...e, kind: e.kind.narrow<ListEntry["kind"]>() })
+const ENTRY = rowOf({ ...e, kind: e.kind.narrow<ListEntry["kind"]>(), forgets: e.forgets.map(Boolean) })
 const MARK = rowOf({ ...m, list: e.list, isOpen: m.isOpen.map(Boolean), isBackdated: m.isBackdated.map(Boolean) })
 
 export const listSql = {
@@ -121,9 +131,12 @@ export const listSql = {
     WHERE m.network ${amongJson("$1")} AND m.seq > $2 AND m.seq <= $3 ORDER BY m.seq`,
   closeListMarks: sql`UPDATE list_marks SET is_open = 0 WHERE network = $1 AND seq BETWEEN $2 AND $3`,
   putListHeads: sql`UPDATE list_marks SET min_head = $3, max_head = $4 WHERE network = $1 AND seq = $2`,
-  headlessSince: sql`SELECT min(m.changed_at) FROM list_marks m ${JOIN} pipelines p ON p.network = m.network
-    WHERE m.network ${amongJson("$1")} AND m.seq > $2 AND m.seq <= $3 AND m.changed_at IS NOT NULL AND m.max_head IS NULL
-      AND p.paused = 0 AND p.is_held = 0 AND p.lease_until > 0 GROUP BY m.network`,
+  headlessSince: sql`SELECT min(c.changed_at) FROM (
+      SELECT network, changed_at FROM list_marks
+        WHERE network ${amongJson("$1")} AND seq > $2 AND seq <= $3 AND changed_at IS NOT NULL AND min_head IS NULL
+      UNION ALL SELECT network, changed_at FROM ended_definitions WHERE network ${amongJson("$1")} AND head IS NULL) c
+    ${JOIN} pipelines p ON p.network = c.network
+    WHERE p.paused = 0 AND p.is_held = 0 AND p.caught_up = 1 AND p.lease_until > 0 GROUP BY c.network`,
   lowerListMark: sql`UPDATE list_marks SET adds_from = $3, since = CASE WHEN $4 = 0 THEN since END
     WHERE network = $1 AND seq = $2`,
 }

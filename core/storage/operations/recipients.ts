@@ -5,6 +5,7 @@ import { MatchIndex } from "../../model/match-index.ts"
 import { type RouteDefinition, sinksOfRoutes, withRoutedSinks } from "../../model/routing.ts"
 import { columnsOf, computed, rowOf } from "../columns.ts"
 import { DeliveryEntity } from "../entities/rows.ts"
+import { isSetAsideSql } from "../letter-reason.ts"
 import { all, type Queries } from "../queries.ts"
 import { sql } from "../sql.ts"
 
@@ -16,6 +17,7 @@ const RECIPIENT = rowOf({
   isUnattempted: computed("CAST((attempts = 0 OR state = 'unconfirmed') AND reason IS NOT NULL AS integer)").map(
     Boolean,
   ),
+  isSetAside: computed(`CAST(${isSetAsideSql("reason")} AS integer)`).map(Boolean),
 })
 
 export const recipientSql = {
@@ -41,6 +43,8 @@ export interface Recipient {
   readonly kind: "match" | "retracted"
   /** Whether the delivery became a dead letter without an attempt, as when the predicate fails. */
   readonly isUnattempted: boolean
+  /** Whether it is of a payment that is set aside, or was until it was discarded. It was never sent. */
+  readonly isSetAside: boolean
 }
 
 /**
@@ -61,9 +65,9 @@ export function* recipientsOf(
   return (pk) => byMatch.get(pk) ?? []
 }
 
-/** Whether a sink may have got a delivery. An unconfirmed one has attempts only after a restore. */
-export const mayHaveArrived = ({ state, attempts }: Recipient): boolean =>
-  state === "unconfirmed" ? attempts > 0 : !["pending", "cancelled", "silenced"].includes(state)
+/** Whether a sink may have got a delivery. One that is unconfirmed or set aside has attempts only after a restore. */
+export const mayHaveArrived = ({ state, attempts, isSetAside }: Recipient): boolean =>
+  state === "unconfirmed" || isSetAside ? attempts > 0 : !["pending", "cancelled", "silenced"].includes(state)
 
 /** The state of an unfinished delivery that is dropped: `discarded` if it may have arrived, and otherwise `cancelled`. */
 export const DROPPED_STATE = `CASE WHEN state = 'pending' OR (state = 'unconfirmed' AND attempts = 0) THEN 'cancelled' ELSE 'discarded' END`
@@ -83,7 +87,7 @@ export const hasFailed = (one: Recipient): boolean => isDeadLetter(one) || one.s
 
 /** For a match outside the feed: whether nobody has seen it, because its predicate failed. */
 export const isUnseen = (recipients: ReadonlyArray<Recipient>): boolean =>
-  recipients.length > 0 && recipients.every((one) => hasFailed(one) && one.isUnattempted)
+  recipients.length > 0 && recipients.every((one) => hasFailed(one) && one.isUnattempted && !one.isSetAside)
 
 /** The sinks that a monitor's new matches go to, with those of routes. A disabled or deleted monitor has none. */
 export function* liveSinksOf(network: string, monitor: string): Queries<ReadonlyArray<string>> {

@@ -1,5 +1,5 @@
 import { Effect, Result, Struct } from "effect"
-import { compareCursors, type Cursor } from "../../model/cursor.ts"
+import { compareCursors, type Cursor, nextOf } from "../../model/cursor.ts"
 import { covers } from "../../model/ranges.ts"
 import { bulk, type NewRetraction } from "../bulk.ts"
 import { columnsOf, cursorIn, rowOf, type RowOf } from "../columns.ts"
@@ -13,14 +13,16 @@ import { among, anyOf, indexedBy, sql } from "../sql.ts"
 import { rollBackBackfills } from "./backfill-rollback.ts"
 import { rollBackRecheck } from "./rereads.ts"
 import { letterSql } from "./dead-letters.ts"
-import { noteJournalGap } from "./journal-gaps.ts"
+import { BY_OPERATOR, noteJournalGap } from "./journal-gaps.ts"
 import { subtractCounts } from "./match-counts.ts"
 import { missedBlockSql } from "./missed-blocks.ts"
 import { rollBackValues } from "./monitor-values.ts"
 import { retractEvents } from "./outbox.ts"
 import { readPrunedHistory } from "./pruned-ranges.ts"
 import { pruneSql } from "./pruning.ts"
-import { DROPPED_STATE, liveSinksOf, mayHaveArrived, recipientsOf } from "./recipients.ts"
+import { DROPPED_STATE, liveSinksOf, mayHaveArrived, type Recipient, recipientsOf } from "./recipients.ts"
+import { rollBackEndedDefinitions } from "./set-aside/ended-definitions.ts"
+import { endSetAside } from "./set-aside/rollback.ts"
 import { presumeReceived } from "./unconfirmed.ts"
 
 /** A pending invalidation. It is stored from the first step of the rollback to the last. */
@@ -83,7 +85,7 @@ const m = columnsOf(MatchEntity)
 
 /** A canonical match. `position` is its feed position, and `kept…` is the cursor of its emission's newest member. */
 const CANONICAL = rowOf({
-  ...Struct.pick(m, ["pk", "position", "keptPrimary", "keptSecondary", "monitor"]),
+  ...Struct.pick(m, ["pk", "id", "position", "keptPrimary", "keptSecondary", "monitor"]),
   cursor: cursorIn(m),
 })
 
@@ -169,12 +171,15 @@ function* presumedSinks(
 /**
  * Retracts matches: drops their undelivered rows and adds a retraction for each sink that may have received them.
  * Returns the number of new feed items.
+ *
+ * With `keepsQueued`, as while workers run, what is queued is still sent, and its retraction follows it.
  */
-function* endMatches(
+export function* endMatches(
   network: NetworkRow,
   matches: ReadonlyArray<RowOf<typeof CANONICAL>>,
   terms: EventTerms | undefined,
   now: number,
+  { keepsQueued = false } = {},
 ): Writes<number> {
   const published = matches.filter(({ position }) => position !== null).length
   let position = published === 0 ? 0 : network.takePositions(published)
@@ -196,21 +201,24 @@ function* endMatches(
   )
   const places = pks.map((pk) => ({ pk, keptAt: cursors.get(pk)!.primary }))
   const recipients = yield* recipientsOf(network.id, places)
+  const ordinary = pks.flatMap(recipients).filter(({ isSetAside }) => !isSetAside)
   const seqsOf = (...states: ReadonlyArray<string>) =>
-    pks.flatMap(recipients).flatMap(({ seq, state }) => (states.includes(state) ? [seq] : []))
-  yield* run(rollbackSql.cancelOrDiscard, now, seqsOf("unconfirmed", "pending", "offered"))
+    ordinary.flatMap(({ seq, state }) => (states.includes(state) ? [seq] : []))
+  yield* run(rollbackSql.cancelOrDiscard, now, seqsOf("unconfirmed", ...(keepsQueued ? [] : ["pending", "offered"])))
   yield* run(rollbackSql.endLetters, seqsOf("dead"))
+  yield* endSetAside(network.id, matches, recipients, now)
 
   for (const { sink, pk } of pks.flatMap(recipients).filter(mayHaveArrived)) {
     const action = actionOf(sink)
     if (action !== null) yield* presumeReceived(action, pk, now)
   }
 
+  const mayGet = (one: Recipient) => mayHaveArrived(one) || (keepsQueued && one.state === "pending")
   const presumed = yield* presumedSinks(network, matches)
   const retractions = pks.flatMap((pk) => {
     const own = recipients(pk)
     const unrecorded = presumed.get(pk)?.filter((sink) => !own.some((one) => one.sink === sink)) ?? []
-    const holders = own.filter((one) => mayHaveArrived(one) && actionOf(one.sink) === null)
+    const holders = own.filter((one) => mayGet(one) && actionOf(one.sink) === null)
     const sinks = new Set([...holders.map(({ sink }) => sink), ...unrecorded])
     return Array.from(sinks, (sink): NewRetraction => ({
       sink,
@@ -307,6 +315,7 @@ function* finishRollback(
   yield* run(rollbackSql.lowerEffective, network.id, target.primary, target.secondary)
   yield* run(missedBlockSql.lowerMissedBlocks, network.id, target.primary)
   const warnings = yield* rollBackBackfills(network.id, from, target)
+  yield* rollBackEndedDefinitions(network.id, nextOf(from), recorded.cause !== BY_OPERATOR)
   yield* rollBackRecheck(network.id, from)
   yield* rollBackValues(network.id, from)
   // Only hits that were found late, after the retraction steps, remain.

@@ -15,7 +15,8 @@ const statements: Record<string, Sql> = {}
 
 // Every exported table of statements is found, so that a new statement cannot miss the plan tests.
 const operations = new URL("../../../core/storage/operations/", import.meta.url)
-for (const file of readdirSync(operations)) {
+const files = readdirSync(operations, { recursive: true, encoding: "utf8" }).filter((name) => name.endsWith(".ts"))
+for (const file of files) {
   const exported: Record<string, Record<string, Sql>> = await import(new URL(file, operations).href)
   for (const [table, ofTable] of Object.entries(exported)) {
     for (const [name, statement] of table.endsWith("Sql") ? Object.entries(ofTable) : []) {

@@ -10,6 +10,7 @@ import { Plugins } from "../../../plugin/registry.ts"
 import type { SourceBatch, SourceOutcome, SourceRun } from "../../../plugin/contract/source.ts"
 import { INHERITED } from "../../../storage/operations/lists.ts"
 import { Storage } from "../../../storage/storage.ts"
+import { makeEndedReader } from "../ended-definitions.ts"
 import type { RunningSource } from "../network-condition.ts"
 import { SupervisedNetwork } from "../supervised-network.ts"
 import { makeHeadFinder } from "./heads.ts"
@@ -164,7 +165,7 @@ const whenDue = Effect.fnUntraced(function* <R>(
 })
 
 /**
- * Runs a source while it follows the changes of lists. A change never discards a batch, and delays one only until its
+ * Runs a source while it follows the changes of lists, and reads for ended definitions. A change never discards a batch, and delays one only until its
  * head is known, so frequent changes cannot starve the network. What was read without a change is scanned again next to
  * the run.
  */
@@ -182,6 +183,7 @@ export const withLists = Effect.fnUntraced(function* <E, R>(
   const revisions = new Revisions(run.resume.cursor)
   const searches = new Searches(catalog, network, marks)
   const heads = yield* makeHeadFinder(running, marks, run.resume.cursor)
+  const ended = yield* makeEndedReader(running)
 
   const current = Effect.sync(() => {
     if (revisions.published !== marks.revision) revisions.publish(interests.raise(), marks.revision)
@@ -197,6 +199,7 @@ export const withLists = Effect.fnUntraced(function* <E, R>(
         if (interests.useLists && batch.events.length > 0) yield* orAbort(sync)
         yield* orAbort(heads.beforeEmit(batch.upTo))
         yield* run.emit(batch)
+        ended.onEmitted()
         revisions.onEmitted(batch)
         searches.onEmitted(batch, revisions.of(batch.interests))
         if (marks.open.size > 0) marks.due.open.openUnsafe()
@@ -211,6 +214,7 @@ export const withLists = Effect.fnUntraced(function* <E, R>(
   const outcome = yield* Effect.raceAllFirst([
     following,
     heads.follow,
+    ended.run,
     whenDue(
       "the blocks around a change of a list",
       marks.due.open,

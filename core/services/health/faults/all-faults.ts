@@ -11,7 +11,7 @@ import { Cluster, type Server } from "../../../runtime/cluster/cluster.ts"
 import type { Leftover } from "../../../definitions/seeds/leftovers.ts"
 import type { RuleStatus } from "../../../definitions/views.ts"
 import type { Trouble } from "../../../plugin/trouble.ts"
-import { isUnjudgedReason } from "../../../storage/letter-reason.ts"
+import { isUnjudgedReason, setAsideIn } from "../../../storage/letter-reason.ts"
 import { Activity } from "../../activity.ts"
 import type { AllConditions, Conditions } from "../conditions.ts"
 import { type DeadLetterGroup, DeadLetters } from "../../dead-letters.ts"
@@ -70,6 +70,8 @@ const ofServer = ({ address }: Server): Fault =>
   })
 
 const codeOfLetters = ({ autoReplay, canonical, reason }: DeadLetterGroup) => {
+  const setAside = setAsideIn(reason)
+  if (setAside !== undefined) return setAside.code
   if (autoReplay) return "dead_letters_resent"
   if (canonical === 0) return "dead_letters_ended"
   return isUnjudgedReason(reason) ? "dead_letters_unjudged" : "dead_letters"

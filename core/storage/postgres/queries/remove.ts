@@ -1,5 +1,6 @@
 import { type EntityManager, LockMode } from "@mikro-orm/postgresql"
 import { letterKinds } from "../../dead-letter.ts"
+import { isSetAsideSql } from "../../letter-reason.ts"
 import { execute, select } from "../../orm.ts"
 import {
   cancelActions,
@@ -113,7 +114,11 @@ const releaseRows = async (
   const [monitor, dead, own] =
     "sink" in by
       ? ["", " AND d.sink = ?", [by.sink]]
-      : [" AND d.kind = 'match' AND m.monitor = ?", " AND d.dead_monitor = ?", [by.monitor]]
+      : [
+          " AND d.kind = 'match' AND m.monitor = ?",
+          ` AND d.dead_monitor = ? AND NOT ${isSetAsideSql("d.reason")}`,
+          [by.monitor],
+        ]
   for (const network of networks) {
     for (const sink of "sink" in by ? [by.sink] : await owedSinks(em, network)) {
       const values = [network, sink, ...("sink" in by ? [] : own)]

@@ -1,4 +1,5 @@
 import type { EntityManager } from "@mikro-orm/sqlite"
+import { isSetAsideSql } from "../../letter-reason.ts"
 import {
   cancelActions,
   cancelUnconfirmed,
@@ -13,13 +14,14 @@ import { type RowChanges, versionIn } from "../../resources.ts"
 
 /**
  * Drops the backlog and dead letters of a deleted sink or monitor. Rows that were never attempted are cancelled. The
- * others are discarded, so that a rollback can still retract them. Pending retractions of a deleted monitor stay.
- * Waiting and parked deliveries to actions are cancelled by the same rules.
+ * others are discarded, so that a rollback can still retract them. Pending retractions of a deleted monitor stay, and so
+ * do the payments that it has set aside. Waiting and parked deliveries to actions are cancelled by the same rules.
  */
 const releaseRows = async (em: EntityManager, by: DeletedResource, now: number): Promise<void> => {
   const [column, value] = "sink" in by ? ["d.sink", by.sink] : ["m.monitor", by.monitor]
   const undelivered = "sink" in by ? "d.settled_at IS NULL" : "d.settled_at IS NULL AND d.kind = 'match'"
-  for (const open of [undelivered, "d.died > 0"]) {
+  const dead = "sink" in by ? "d.died > 0" : `d.died > 0 AND NOT ${isSetAsideSql("d.reason")}`
+  for (const open of [undelivered, dead]) {
     await inChunks(
       em,
       `UPDATE deliveries SET state = CASE state WHEN 'pending' THEN 'cancelled' ELSE 'discarded' END,

@@ -250,6 +250,7 @@ export const searches = (test: Test): void => {
       const writers = Object.entries({
         ...letterReason,
         sink_missing: () => letterReason.sink_missing("s".repeat(128)),
+        set_aside: (why: string) => letterReason.set_aside("former_recipient", "ab12", why),
         behind_retraction: (why: string) => letterReason.rate_limited(behindRetraction(why)),
       })
       const reasons = writers.flatMap(([, write]) => [write("HTTP 500: one body"), write("HTTP 500: another")])

@@ -1,0 +1,36 @@
+/*
+ * A payment is set aside if only a change of the user's keeps it from a ledger, or if nobody can tell whether a change
+ * concerns it. It is then a dead letter that only a person can send, and it is not in the feed.
+ *
+ * For example, Bob's address leaves the list `customers` at block 100, and he pays it in block 110. Crediting that could
+ * pay a closed account, and ignoring it would lose his money. So it waits, with the code `former_recipient`.
+ */
+
+/** Why a payment is set aside. Each code is also that of a fault. */
+export const SET_ASIDE_REASONS = {
+  former_recipient: "its recipient had been removed from the monitor's list",
+  former_sender: "its sender had been removed from a list of the monitor, so it may be your own money",
+  list_change_unsure: "a list has changed, and it is unknown whether the payment was mined before that",
+  no_longer_selected: "it was mined before a change, but the monitor no longer selects it",
+} as const
+
+/** Why a payment is set aside. */
+export type SetAsideCode = keyof typeof SET_ASIDE_REASONS
+
+/** Stands in for a sink in the dead letters of a monitor whose ledger is the feed. No sink's id has brackets. */
+export const FEED_LEDGER = "(feed)"
+
+/** What the change of a list or of a monitor means for one payment. */
+export interface Doubt {
+  readonly code: SetAsideCode
+  /** Whether it would be a match if nothing were set aside. Chats and other sinks that are no ledgers then get it. */
+  readonly isHit: boolean
+  /** The monitor's lists of recipients, as one text. Monitors that differ in them are the two sides of a move. */
+  readonly recipients: string
+  /** Set if only a definition that has ended selects it. */
+  readonly isOfEndedDefinition?: true
+  /** Set if a monitor that the database may not show, such as one of another network, gives it to a ledger. */
+  readonly isDeliveredElsewhere?: true
+  /** If its recipient moves between networks: the others of the chain, which may have credited it before the move. */
+  readonly siblings?: ReadonlyArray<string>
+}

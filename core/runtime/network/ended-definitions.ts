@@ -1,0 +1,158 @@
+/*
+ * Sets aside the payments that were mined, but unread, when their monitor was edited or deleted.
+ *
+ * An edit applies at once, because it may be the emergency stop for an exploited token. So the former definition is kept,
+ * and reads the blocks up to the chain's head at the change, each after the network itself has read it. The commit leaves out
+ * what a current monitor has delivered, and sets the rest aside.
+ *
+ * For example, a network has read up to block 88 while the head is 100, and Alice has paid DAI in block 95. DAI leaves the
+ * monitor. Once the network has read block 95, the former definition finds her payment, and it becomes a dead letter.
+ *
+ * Invariant: progress is stored after the matches, so a crash repeats a step and skips nothing.
+ */
+import { Effect, Latch, Result } from "effect"
+import { backoff } from "../../base/backoff.ts"
+import { pluginOfNetwork } from "../../definitions/catalog/network-plugin.ts"
+import { compileMonitor } from "../../definitions/compile/monitor.ts"
+import { paymentLedgersOf } from "../../definitions/warnings/ledgers.ts"
+import { MonitorLists } from "../../flow/lists/monitor-lists.ts"
+import { OwnedNetwork } from "../../flow/ownership/owned-network.ts"
+import { interestOf } from "../../flow/pipeline/interest-versions.ts"
+import { matchEvents } from "../../flow/pipeline/matcher.ts"
+import { problemsText } from "../../model/problem.ts"
+import type { PrimaryRange } from "../../model/ranges.ts"
+import type { Doubt } from "../../model/set-aside.ts"
+import { SourceUnavailable } from "../../plugin/contract/error.ts"
+import type { SourceBatch } from "../../plugin/contract/source.ts"
+import { Plugins } from "../../plugin/registry.ts"
+import { makeTrouble } from "../../plugin/trouble.ts"
+import type { EndedDefinition } from "../../storage/operations/set-aside/ended-definitions.ts"
+import { paymentIdIn } from "../../storage/operations/set-aside/payments.ts"
+import { askHead, timeOfBlock, wasMinedBefore } from "./head-at-change.ts"
+import { lastWhole } from "./lag/reports.ts"
+import type { RunningSource } from "./network-condition.ts"
+import { eventAnchorsOf, readPastBlocks } from "./past-blocks/read.ts"
+import { SupervisedNetwork } from "./supervised-network.ts"
+
+/** Primaries that are read before the progress is stored. */
+const STEP = 1000
+
+/** Reads fail while the chain reorganises, so only this many failures in a row are reported. */
+const SILENT_FAILURES = 3
+const MAX_BACKOFF_MS = 10_000
+
+/** Reads committed blocks with an ended definition, and commits its payments with a doubt. */
+const readBlocks = Effect.fnUntraced(function* (running: RunningSource, ended: EndedDefinition, range: PrimaryRange) {
+  const supervised = yield* SupervisedNetwork
+  const { network, catalog } = supervised
+  const { id } = ended.definition
+  const plugin = pluginOfNetwork(yield* Plugins, catalog.networks.get(network)!.definition)
+  if (plugin?.resumable === false) return
+  const lists = new MonitorLists(catalog.lists, network)
+  const active = plugin && compileMonitor(plugin, ended.definition, lists)
+  if (active === undefined || Result.isFailure(active))
+    return yield* new SourceUnavailable({ reason: active ? problemsText(active.failure) : "its plugin is not loaded" })
+  const monitors = new Map([[id, active.success.compiled]])
+  const current = catalog.monitors.get(id)
+  const now = current?.stored.definition.network === network ? paymentLedgersOf(supervised, current) : []
+  const ledgers = now.length > 0 ? now : ended.ledgers
+  const doubt: Doubt = {
+    code: "no_longer_selected",
+    isHit: false,
+    recipients: lists.recipients,
+    isOfEndedDefinition: true,
+  }
+
+  const take = Effect.fnUntraced(function* (batch: SourceBatch) {
+    const reason = batch.pending?.get(id) ?? batch.skipped?.[0]?.reason
+    if (reason !== undefined) return yield* new SourceUnavailable({ reason })
+    const anchors = eventAnchorsOf(batch)
+    const hashes = new Map(anchors.map(({ primary, hash }) => [primary, hash]))
+    const matches = matchEvents(network, monitors, () => ledgers, batch.events, null).matches.flatMap((match) => {
+      const { failure: _, ...found } = match
+      return paymentIdIn(match.payload) ? { ...found, doubt, hash: hashes.get(match.cursor.primary) ?? null } : []
+    })
+    if (matches.length > 0) yield* running.pipeline.commitLate({ anchors, matches })
+  })
+  const interests = { version: running.interests().version, interests: [interestOf(active.success)] }
+  yield* readPastBlocks(running, range, interests, take)
+})
+
+/** Takes an ended definition as far as the network has read. Returns whether it has more to do at once. */
+const advance = Effect.fnUntraced(function* (running: RunningSource, ended: EndedDefinition & { head: number }) {
+  const { owner, storage } = yield* OwnedNetwork
+  const { number, next, head, changedAt } = ended
+  const committed = lastWhole(running.pipeline.committed()!)
+  if (next > committed) return false
+  if (next <= head) {
+    const to = Math.min(head, committed, next + STEP - 1)
+    yield* readBlocks(running, ended, { from: next, to })
+    yield* storage.advanceEndedDefinition(owner, { number, next: to + 1, head })
+  } else if (wasMinedBefore(yield* timeOfBlock(running, next, committed), changedAt)) {
+    // The node was behind when it told its head.
+    yield* storage.advanceEndedDefinition(owner, { number, next, head: Math.max(committed, running.reports.head) })
+  } else yield* storage.advanceEndedDefinition(owner, { number, next: head + 2, head })
+  return true
+})
+
+/** Reads for the ended definitions of a network during one run of its source. */
+export const makeEndedReader = Effect.fnUntraced(function* (running: RunningSource) {
+  const { network, owner, storage } = yield* OwnedNetwork
+  const { catalog, condition } = yield* SupervisedNetwork
+  const emitted = Latch.makeUnsafe(false)
+
+  /** Finds the heads first, because the caller of the change waits for them. */
+  const withHeads = Effect.gen(function* () {
+    const all = yield* storage.endedDefinitions(network)
+    const headless = all.filter(({ head }) => head === null)
+    const asked = headless.length === 0 ? -1 : yield* askHead(running)
+    for (const ended of headless) yield* storage.advanceEndedDefinition(owner, { ...ended, head: asked })
+    if (headless.length > 0) catalog.lists.headsFound.notify()
+    return all.map((ended) => ({ ...ended, head: ended.head ?? asked }))
+  })
+
+  /** Takes one step for each definition. One that fails does not hold up the others. */
+  const round = Effect.gen(function* () {
+    const all = yield* withHeads
+    if (all.length === 0) return { waitsFor: Effect.never, problems: [] }
+    yield* running.pipeline.allCommitted
+    let hasMore = false
+    const problems: Array<string> = []
+    for (const ended of all) {
+      const advanced = yield* Effect.catchTag(
+        advance(running, ended),
+        ["SourceUnavailable", "SourceRefused"],
+        (error) => {
+          const blocks = `the blocks ${ended.next} to ${ended.head}`
+          problems.push(
+            `${blocks} cannot be read with the former definition of monitor ${ended.definition.id}: ${error.reason}`,
+          )
+          return Effect.succeed(false)
+        },
+      )
+      hasMore ||= advanced
+    }
+    return { waitsFor: hasMore ? Effect.yieldNow : emitted.await, problems }
+  })
+
+  const run = Effect.gen(function* () {
+    const setTrouble = yield* makeTrouble({ network })
+    for (let failures = 0; ;) {
+      const refreshed = condition.refreshed.next
+      emitted.closeUnsafe()
+      // A node that does not tell its head has a fault of its own.
+      const result = yield* Effect.catchTag(round, ["SourceUnavailable", "SourceRefused"], () => Effect.succeed(null))
+      failures = result?.problems.length === 0 ? 0 : failures + 1
+      if (result !== null) setTrouble(failures < SILENT_FAILURES ? null : "edit_unread", result.problems.join("; "))
+      const pause = failures === 0 ? result!.waitsFor : Effect.sleep(backoff(200, MAX_BACKOFF_MS, failures))
+      yield* Effect.raceFirst(pause, refreshed)
+    }
+  }).pipe(Effect.scoped)
+
+  return {
+    /** Call it after a batch is emitted. */
+    onEmitted: () => void emitted.openUnsafe(),
+    /** It never ends. */
+    run,
+  }
+})

@@ -1,0 +1,120 @@
+/*
+ * Tells whether a current monitor selects a payment that another definition has matched, from the match's JSON alone. So it
+ * needs no node, and also works for the monitors of other networks. The source judges the selector with the hooks that it
+ * has for tests of monitors. A monitor that cannot be judged does not select the payment, which is then set aside.
+ */
+import { Effect, Predicate, Result } from "effect"
+import { oncePerObject } from "../../base/shared-values.ts"
+import type { MonitorEntry } from "../../definitions/catalog/monitor-table.ts"
+import { decodedConfigOf, pluginOfNetwork } from "../../definitions/catalog/network-plugin.ts"
+import { readSelector } from "../../definitions/compile/monitor.ts"
+import { paymentLedgersOf } from "../../definitions/warnings/ledgers.ts"
+import { mayKeepLedger, type Surroundings } from "../../definitions/warnings/warnings.ts"
+import type { Timeline } from "../../flow/lists/list.ts"
+import { interestOf } from "../../flow/pipeline/interest-versions.ts"
+import { passes } from "../../flow/pipeline/matcher.ts"
+import type { PaymentJudge } from "../../flow/pipeline/monitors.ts"
+import { readFields } from "../../history/tests/fields.ts"
+import type { FieldType } from "../../model/fields.ts"
+import { FEED_LEDGER } from "../../model/set-aside.ts"
+import type { Match } from "../../model/sink-event.ts"
+import { guardTestEvents } from "../../plugin/guard/test-events.ts"
+import type { NewMatch } from "../../rules/gates/emission.ts"
+
+type Payment = Pick<NewMatch, "monitor" | "cursor" | "time" | "payload">
+
+/** Leaves out what another definition has included, and this one does not know. */
+const withKnownFields = (type: FieldType, json: unknown): unknown => {
+  if (type.kind === "list" && Array.isArray(json)) return json.map((item) => withKnownFields(type.items, item))
+  if (type.kind !== "record" || type.forms !== undefined || !Predicate.isObject(json)) return json
+  const known = Object.entries(type.fields).filter(([name]) => Object.hasOwn(json, name))
+  return Object.fromEntries(known.map(([name, field]) => [name, withKnownFields(field, json[name])]))
+}
+
+export const makePaymentJudge = (around: Surroundings, network: string): PaymentJudge => {
+  const { catalog, plugins } = around
+
+  const readerOf = oncePerObject(({ stored: { definition } }: MonitorEntry) => {
+    const source = catalog.networks.get(definition.network)!.definition
+    const plugin = pluginOfNetwork(plugins, source)
+    const shape = plugin && Result.getOrUndefined(readSelector(plugin, definition.selector))?.shape
+    const config = plugin && Result.getOrUndefined(decodedConfigOf(plugin, source))
+    return plugin && shape && { shape, config, hooks: guardTestEvents(plugin) }
+  })
+
+  const selects = Effect.fnUntraced(
+    function* (entry: MonitorEntry, payment: Payment, timeline: Timeline) {
+      const reader = readerOf(entry)
+      if (reader === undefined || Result.isFailure(entry.active)) return false
+      const { shape, config, hooks } = reader
+      const { compiled } = entry.active.success
+      const { cursor, time, payload } = payment
+      const { event } = JSON.parse(payload) as Match
+      const written = withKnownFields(shape.fields, event) as Match["event"]
+      const place = { primary: cursor.primary, index: 0, time: time ?? 0, earlier: [] }
+      const tested = { written, interest: interestOf(entry.active.success), config, ...place }
+      const defaults = yield* hooks.defaults(tested)
+      if ("problems" in defaults || (defaults.fields["kind"] ?? event["kind"]) !== event["kind"]) return false
+      const fields = yield* Effect.fromResult(readFields(shape, written, [defaults.fields]))
+      if (yield* hooks.miss(fields, tested)) return false
+      const isHit = () => passes(compiled, fields, payment, timeline)
+      return isHit() && compiled.lists?.decidingDoubt(true, isHit)?.code !== "no_longer_selected"
+    },
+    Effect.orElseSucceed(() => false),
+  )
+
+  /** Whether another monitor of these networks selects a payment for a ledger. The feed counts only if it is a ledger of both. */
+  const isSelectedOn = Effect.fnUntraced(function* (
+    networks: ReadonlyArray<string>,
+    payment: Payment,
+    isFeed: boolean,
+  ) {
+    // Only the owner of a network knows its heads, but this one has copies of the marks of its chain's recipients.
+    const { addsFrom, removesFrom } = catalog.lists.marksOf(network)
+    for (const id of networks) {
+      for (const entry of catalog.totals.get(id)?.payments ?? []) {
+        const ledgers = paymentLedgersOf(around, entry).filter((ledger) => isFeed || ledger !== FEED_LEDGER)
+        if (ledgers.length === 0 || (id === network && entry.stored.definition.id === payment.monitor)) continue
+        const timeline = id === network ? catalog.lists.marksOf(network) : { addsFrom, removesFrom }
+        if (yield* selects(entry, payment, timeline)) return true
+      }
+    }
+    return false
+  })
+
+  const ownOf = (monitor: string) => {
+    const entry = catalog.monitors.get(monitor)
+    return entry?.stored.definition.network === network ? entry : undefined
+  }
+
+  const monitorOf: PaymentJudge["monitorOf"] = (monitor) => {
+    const entry = ownOf(monitor)
+    const ledgers = entry === undefined ? [] : paymentLedgersOf(around, entry)
+    if (entry === undefined || ledgers.length === 0) return undefined
+    const recipients = Result.getOrUndefined(entry.active)?.compiled.lists?.recipients ?? ""
+    return { recipients, isFeed: ledgers.includes(FEED_LEDGER) }
+  }
+
+  return {
+    mayKeep: (recipient) => mayKeepLedger(around, recipient),
+    monitorOf,
+
+    askOthers: Effect.fnUntraced(function* (match, includesOwnNetwork = false) {
+      const { doubt, monitor } = match
+      if (doubt === undefined || doubt.code === "list_change_unsure") return match
+      const networks = [...(includesOwnNetwork ? [network] : []), ...catalog.siblingsOf(network)]
+      const isFeed = monitorOf(monitor)?.isFeed ?? match.sinks?.includes(FEED_LEDGER) ?? false
+      if (!(yield* isSelectedOn(networks, match, isFeed))) return match
+      return { ...match, doubt: { ...doubt, isDeliveredElsewhere: true } }
+    }),
+
+    isStillSelected: Effect.fnUntraced(function* (payment) {
+      const own = ownOf(payment.monitor)
+      const lists = own && Result.getOrUndefined(own.active)?.compiled.lists
+      const isUnchanged = own?.stored.matchRevision === payment.revision
+      if (isUnchanged && lists?.hasLostValueSince(payment.cursor.primary) !== true) return true
+      if (own !== undefined && (yield* selects(own, payment, catalog.lists.marksOf(network)))) return true
+      return yield* isSelectedOn([network, ...catalog.siblingsOf(network)], payment, false)
+    }),
+  }
+}

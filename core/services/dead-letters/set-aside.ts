@@ -1,0 +1,63 @@
+/* Sends the payments that are set aside. An operator must name them, because some must never be credited. */
+import { Effect } from "effect"
+import type { Catalog } from "../../definitions/catalog/catalog.ts"
+import { Conflict } from "../../definitions/error.ts"
+import type { NetworkFault } from "../../flow/ownership/owned-network.ts"
+import type { Decide } from "../../runtime/network/payment-decisions.ts"
+import type { LetterFilter } from "../../storage/dead-letter.ts"
+import type { SetAsideFilter, SetAsidePayment } from "../../storage/operations/set-aside/payments.ts"
+import { Storage } from "../../storage/storage.ts"
+import type { ReplayCounts } from "./across-networks.ts"
+
+const NO_ACTION =
+  "no running action has ever subscribed to the payment's monitor, so none would get it; start the program that credits it"
+
+/** Sends one payment. Returns false if its dead letter no longer exists. */
+export const sendPayment = Effect.fnUntraced(function* (decide: Decide, seq: number) {
+  const { outcome } = yield* decide(seq, "sent")
+  if (outcome === "noAction") return yield* new Conflict({ reason: NO_ACTION })
+  if (outcome === "stored") yield* Effect.logInfo("a payment that was set aside is sent on request")
+  return outcome === "stored"
+})
+
+/** Whether an address has left a list of recipients, and is in one again. It may have a new owner. */
+const isListedAgain = ({ lists }: Catalog, network: string, address: string): boolean => {
+  const all = [...lists.recipientsOn(network).keys()].map((id) => lists.get(id))
+  const hasLeft = all.some((list) => list.history(list.values.indexOf(address)).some((seq) => seq < 0))
+  return hasLeft && all.some((list) => list.has(address))
+}
+
+/** Sends up to `first` of a network's payments that have the recipient or the id in `named`. */
+export const sendNamedPayments = Effect.fnUntraced(function* (
+  catalog: Catalog,
+  decide: Decide,
+  { network, monitor }: LetterFilter,
+  named: Pick<SetAsideFilter, "recipient" | "paymentId">,
+  first: number,
+): Effect.fn.Return<ReplayCounts, NetworkFault, Storage> {
+  const storage = yield* Storage
+  yield* catalog.lists.sync
+  const waiting = (yield* storage.setAsidePayments({ ...named, monitor })).filter(({ letterSeq }) => letterSeq !== null)
+  const byPayment = Map.groupBy(waiting, ({ paymentId }) => paymentId)
+  const refusalOf = (payment: SetAsidePayment): string | null => {
+    if (byPayment.get(payment.paymentId)!.some(({ recipients }) => recipients !== payment.recipients))
+      return `payment ${payment.paymentId} is set aside for several monitors; name the monitor or the dead letter that should get it`
+    if (named.paymentId !== undefined || !isListedAgain(catalog, network, payment.recipient!)) return null
+    return `${named.recipient} has been listed again, so it may have a new owner; send each of its payments by its ID`
+  }
+  const own = waiting.filter((payment) => payment.network === network)
+  const whySkipped: Array<string> = []
+  let delivered = 0
+  for (const payment of own) {
+    const refusal = delivered < first ? refusalOf(payment) : "more payments wait than one replay sends; replay again"
+    const why =
+      refusal ??
+      (yield* sendPayment(decide, payment.letterSeq!).pipe(
+        Effect.map((isSent) => (isSent ? null : "a dead letter was already replayed or discarded")),
+        Effect.catchTag("Conflict", ({ reason }) => Effect.succeed(reason)),
+      ))
+    if (why === null) delivered++
+    else whySkipped.push(why)
+  }
+  return { delivered, failed: 0, skipped: whySkipped.length, whySkipped: [...new Set(whySkipped)], endCursor: null }
+})
