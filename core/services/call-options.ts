@@ -56,6 +56,7 @@ const CHECKED = {
     previewRewind: REWIND,
     recheckNetwork: [null, RANGE],
     backfillMonitor: [null, { ...RANGE, sinks: true, again: true, sendUnknown: true, sendMatches: true }],
+    dismissSkippedBlocks: [null, { from: true, to: true }],
     applySeeds: [null, { prune: true, pruneLists: true, dryRun: true, ifPlan: true }],
   },
   deadLetters: {

@@ -141,6 +141,7 @@ export class Resources extends Context.Service<
        */
       readonly backfillMonitor: BackfillCommands["backfillMonitor"]
       readonly cancelBackfill: BackfillCommands["cancelBackfill"]
+      readonly dismissSkippedBlocks: BackfillCommands["dismissSkippedBlocks"]
       /**
        * Pauses a network, also across restarts. It stops reading and delivering, and keeps its backlog. Retractions, replayed
        * dead letters, repeats to Alertmanager and the resolutions of an edited monitor's alerts are still sent, unless you

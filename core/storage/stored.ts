@@ -27,6 +27,8 @@ export interface SkippedRange extends Omit<Skipped, "interest"> {
   readonly at?: number
   /** How many calls the cheap rechecks that start by themselves have spent on this range. */
   readonly calls?: number
+  /** Set while its monitor has not taken effect since it was disabled, so that the range may still grow. */
+  readonly isOpen?: true
 }
 
 export interface StoredMonitor extends Stored<MonitorDefinition> {

@@ -274,6 +274,7 @@ export class FakeEngine {
           monitorProblems: [],
           networkOf: () => undefined,
           sinksOf: () => [],
+          ledgersOf: () => [],
           watchOf: () => undefined,
           isComplete: true,
         }),

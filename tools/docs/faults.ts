@@ -15,6 +15,7 @@ const MEANINGS: Readonly<Record<string, string>> = {
   unserved: "it skipped blocks that no node served",
   past_unread: "it was edited or disabled before some blocks were read",
   move_unread: "it missed blocks when it moved to another network",
+  disabled_unread: "it has a ledger, and missed blocks while it was disabled",
   edit_reorged: "a reorg retracted payments that it matched before you edited it",
   maybe_missed: "it may have missed matches that its source could not rule out",
   children_missed: "it may lack the events of contracts that were found late",

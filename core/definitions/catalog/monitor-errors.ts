@@ -56,10 +56,10 @@ export const ofFindings = (
 }
 
 const ofSkipped = (
-  { ranges, streak, noun }: SkippedStatus,
+  { ranges, whileDisabled, streak, noun }: SkippedStatus,
   samples: boolean | undefined,
 ): ReadonlyArray<MonitorProblem> => {
-  const gaps = ranges.flatMap((range): ReadonlyArray<MonitorProblem> => {
+  const gaps = [...ranges, ...whileDisabled].flatMap((range): ReadonlyArray<MonitorProblem> => {
     const { from, to, since = null } = range
     if (streak !== null && mayBeStreak(range) && from >= streak.from) return []
     const code = codeOf(range, samples)

@@ -5,6 +5,7 @@ import { type NetworkDefinition, pluralOf } from "../../model/resource.ts"
 import { addressKey } from "../../model/watch.ts"
 import { Findings } from "../../flow/pipeline/findings.ts"
 import { loadSkipped, SkippedStatus } from "../../flow/pipeline/skipped.ts"
+import { isOpen } from "../../flow/pipeline/while-disabled.ts"
 import type { Plugins } from "../../plugin/registry.ts"
 import { deletedBy } from "../seeds/prune.ts"
 import type { Storage } from "../../storage/storage.ts"
@@ -106,8 +107,10 @@ const prepareMonitors = Effect.fnUntraced(function* (local: Local, update: Resou
     const before = recompiled.has(network) || restarted.has(id) ? undefined : catalog.monitors.get(id)
     if (before?.stored.revision === stored.revision) return
     // Keep the compiled monitor if it matches the same events, because batches in flight use it.
+    // One that was just disabled needs none, and must load the range of the blocks that it now misses.
     const continues =
       before?.active._tag === "Success" &&
+      (stored.definition.enabled || !stored.skipped?.some(isOpen)) &&
       before.stored.matchRevision === stored.matchRevision &&
       before.stored.definition.enabled &&
       before.stored.definition.network === network

@@ -1,6 +1,6 @@
 /*
- * Warns of the changes by which a payment monitor misses payments: it loses a token, an edit takes an address from it or
- * changes a limit, or it is disabled. These apply at once, because a token may be exploited, and an edit may be a correction.
+ * Warns of the changes by which a payment monitor misses payments: it loses a token, or an edit takes an address from it
+ * or changes a limit. These apply at once, because a token may be exploited, and an edit may be a correction.
  *
  * For example, a network waits for 12 confirmations, and has read up to block 88 while the head is 100. Alice has paid DAI in
  * block 95. If DAI leaves the monitor now, she is not credited, so the warning names the blocks 89 to 100 and their backfill.
@@ -178,24 +178,6 @@ const lossText = (parts: Parts, losses: ReadonlyArray<Loss>, from: number | null
   return `${subject} the ${isSingle ? "token" : "tokens"} ${shown}${origin}, so payments in ${pronoun} are not credited, also in ${blocks}. ${remedy}`
 }
 
-/** Warns if a payment monitor is disabled or enabled again. It does not read the blocks in between by itself. */
-const switchWarnings = Effect.fnUntraced(function* (parts: Parts, before: MonitorEntry, after: MonitorEntry) {
-  const { definition } = after.stored
-  const { id, network, enabled } = definition
-  if (enabled === before.stored.definition.enabled) return []
-  if (!enabled) {
-    const backfill = backfillCommand(parts, definition, yield* firstUnreadBlock(parts, network))
-    return [
-      `monitor "${id}" misses all payments while it is disabled, and enabling it does not bring them back. Once it is enabled again, run ${backfill}`,
-    ]
-  }
-  // The block at which it was disabled is not stored, but its last match cannot be later.
-  const { any: lastMatch } = yield* parts.storage.lastMatches(network, id, "")
-  const backfill = backfillCommand(parts, definition, lastMatch < 0 ? null : lastMatch)
-  const hint = lastMatch < 0 ? ", with a TIME well before it was disabled" : ""
-  return [`monitor "${id}" was disabled, and has missed the payments of that time. To get them, run ${backfill}${hint}`]
-})
-
 /** Says how a change puts payments at risk, both by itself and by its definitions. Call it before the change is stored. */
 export const risksOfChange = Effect.fnUntraced(function* (parts: Parts, set: CheckedSet, deleted: Deleted) {
   const edited = new Map(set.monitors.map((entry) => [idOf(entry), entry]))
@@ -210,8 +192,6 @@ export const risksOfChange = Effect.fnUntraced(function* (parts: Parts, set: Che
   for (const [id, after] of edited) {
     const before = parts.catalog.monitors.get(id)
     if (before === undefined || !includesPayment(before)) continue
-    if (before.stored.definition.network === after.stored.definition.network)
-      texts.push(...(yield* switchWarnings(parts, before, after)))
     if (before.stored.definition.enabled && versionAfter(before) !== undefined)
       losses.push(...(yield* lossesByEdit(parts, set.lists, before, after)))
   }

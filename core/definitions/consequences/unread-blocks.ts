@@ -20,18 +20,20 @@ const DISMISSIBLE: ReadonlyArray<SkipCode> = [
   "events_mismatched",
 ]
 
+const LEFT_OUT: ReadonlyArray<SkipCode> = ["start_unsampled", "gap_unsampled", "disabled_unread"]
+
 const isAmong = (codes: ReadonlyArray<SkipCode>, range: SkippedRange): boolean => codes.includes(codeOf(range, false))
 
 /**
  * The ranges whose events a monitor still lacks. Samples are left out, because the next one tells more. A monitor that
- * no longer fits its plugin has only its stored ranges.
+ * no longer fits its plugin has only its stored ranges. The times that it was disabled are left out too, because
+ * disabled-monitors.ts keeps those through every edit.
  */
 export const unreadRanges = (entry: MonitorEntry): ReadonlyArray<SkippedRange> =>
   Result.getOrUndefined(entry.active)?.compiled.samples === true
     ? []
     : (trackedOf(entry)?.skipped.all ?? entry.stored.skipped ?? []).filter(
-        ({ subject, count, code }) =>
-          subject === undefined && count > 0 && code !== "start_unsampled" && code !== "gap_unsampled",
+        (range) => range.subject === undefined && range.count > 0 && !isAmong(LEFT_OUT, range),
       )
 
 /** The unread ranges that a monitor keeps when an edit makes it start afresh. */

@@ -1,5 +1,6 @@
 /* Tells which networks have a ledger: an action, a sink or a reader of the feed that may credit their payments. */
 import { Result } from "effect"
+import type { MonitorDefinition } from "../../model/resource.ts"
 import { FEED_LEDGER } from "../../model/set-aside.ts"
 import type { Catalog, MonitorEntry } from "../catalog/catalog.ts"
 import type { SinkRegistry } from "../sinks/sink-registry.ts"
@@ -17,12 +18,16 @@ export const paymentLedgersOf = (around: Definitions, { stored, active }: Monito
   return ledgers.length === 0 ? [FEED_LEDGER] : ledgers
 }
 
-/** Whether a network has a payment monitor with a ledger. Without a gate, the feed is its ledger if no sink is. */
+/** Whether a payment monitor has a ledger. Without a gate, the feed is its ledger if no sink is. */
+export const keepsLedger = (around: Definitions, monitor: MonitorDefinition): boolean =>
+  monitor.gate == null || ledgersOf(around, monitor).length > 0
+
+/** Whether a network has a payment monitor with a ledger. */
 export const hasLedger = (around: Definitions, network: string): boolean =>
   around.catalog.totals
     .get(network)
     ?.payments.values()
-    .some(({ stored: { definition } }) => definition.gate == null || ledgersOf(around, definition).length > 0) ?? false
+    .some(({ stored: { definition } }) => keepsLedger(around, definition)) ?? false
 
 /** Whether the feed is the ledger of one of a network's payment monitors. */
 export const isFeedLedger = (around: Definitions, network: string): boolean =>

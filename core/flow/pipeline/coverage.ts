@@ -16,12 +16,13 @@ import { makeSkippedReporter } from "./skipped.ts"
 import { gapsIn } from "./suspended.ts"
 import type { ValueBuffer } from "./values/buffer.ts"
 import { rangeToCatchUp } from "./watch-start.ts"
+import { closed, endingAt, isOpen } from "./while-disabled.ts"
 
 type Monitors = ReadonlyMap<string, CompiledMonitor>
 
 export const makeCoverage = Effect.fnUntraced(function* (pending: PendingProgress, values: ValueBuffer | undefined) {
   const { metrics } = yield* OwnedNetwork
-  const { isEffective, effectiveFrom, onWaiting, suspended, sinceOf, isDerived } = yield* NetworkMonitors
+  const { isEffective, effectiveFrom, onWaiting, suspended, sinceOf, isDerived, sinksOf } = yield* NetworkMonitors
   const skipped = yield* makeSkippedReporter
   /**
    * The last interests version that was checked, and its monitors that have not taken effect. Later batches check only
@@ -101,5 +102,14 @@ export const makeCoverage = Effect.fnUntraced(function* (pending: PendingProgres
     return backdated
   })
 
-  return { noteUnread, noteSuspended, takingEffect, backdate }
+  /** Stores up to where the monitors that take effect have missed blocks because they were disabled. */
+  const closeOpenRanges = (effective: Effective) => {
+    // A batch that was read before its monitor was disabled must leave the new range open.
+    const enabled = effective.filter(({ monitor }) => monitor.skipped.hasOpenRange && sinksOf(monitor.id) !== null)
+    for (const { monitor, from } of enabled)
+      monitor.skipped.narrow((range) => (isOpen(range) ? closed(endingAt(range, from)) : range))
+    return skipped.store(enabled.map(({ monitor }) => monitor))
+  }
+
+  return { noteUnread, noteSuspended, takingEffect, backdate, closeOpenRanges }
 })

@@ -110,7 +110,9 @@ export const makeLiveBatches = Effect.fnUntraced(function* (
     for (const deferred of batch.deferred ?? []) yield* late.runLateTimers(monitors, deferred)
     const starting = coverage.takingEffect(batch, monitors, from)
     const effective = starting.length === 0 ? starting : yield* coverage.backdate(starting, monitors)
-    pending.add(batch, [...effective, ...begun], yield* Clock.currentTimeMillis)
+    const taking = [...effective, ...begun]
+    if (taking.length > 0) yield* coverage.closeOpenRanges(taking)
+    pending.add(batch, taking, yield* Clock.currentTimeMillis)
     const match = alerts.isUsed(monitors) ? matchWithAlerts : matchInParts
     const last = yield* match(batch, monitors, before)
     yield* notePastGaps(monitors, batch.upTo.primary)

@@ -5,7 +5,7 @@
  * 1. The reporter notes each skipped range, and stores it before the batch is committed, so that a crash cannot lose
  *    it.
  * 2. A range joins an earlier one with the same cause, if they touch or come within an hour. At most 4 are kept apart.
- *    The network's gaps and events that did not decode have lists of their own.
+ *    The network's gaps, events that did not decode and the times that it was disabled have lists of their own.
  * 3. `narrow` removes what has been repaired, and `cut` removes what will be read again after a rollback.
  *
  * For example, blocks 100 to 102 and then 103 to 104 are skipped for one reason. The error says "5 blocks from 100 to
@@ -17,6 +17,7 @@ import { untilStored } from "../ownership/until-stored.ts"
 import type { Findings } from "./findings.ts"
 import { isUndecodable, undecodableText, withUndecodable } from "./undecodable.ts"
 import { isCatchingUp } from "./watch-start.ts"
+import { endingAt, isOpen, isWhileDisabled } from "./while-disabled.ts"
 import { CAUSES, isSkipCode, type SkipCode, type SkipRow } from "../../model/causes.ts"
 import { type Cursor, nextOf } from "../../model/cursor.ts"
 import type { Skipped } from "../../plugin/contract/source.ts"
@@ -130,6 +131,7 @@ export class SkippedStatus {
   #undecodable: ReadonlyArray<SkippedRange> = []
   /** The primaries before a new monitor of a watch, while their recheck is routine and so no problem. */
   #catchingUp: ReadonlyArray<SkippedRange> = []
+  #whileDisabled: ReadonlyArray<SkippedRange> = []
   #streak: Streak | null = null
   /** The newest primary that was read for the monitor in this process. */
   #read = -1
@@ -164,18 +166,34 @@ export class SkippedStatus {
     return this.#undecodable
   }
 
+  /** The blocks that it has missed while it was disabled, oldest first. Each range is a fault. */
+  get whileDisabled(): ReadonlyArray<SkippedRange> {
+    return this.#whileDisabled.filter(({ count }) => count > 0)
+  }
+
+  /** Whether it is still missing blocks, because it has not taken effect since it was disabled. */
+  get hasOpenRange(): boolean {
+    return this.#whileDisabled.some(isOpen)
+  }
+
   get all(): ReadonlyArray<SkippedRange> {
     const others = this.#gaps.length + this.#unsampled.length + this.#catchingUp.length + this.#undecodable.length
-    return others === 0
+    return others + this.#whileDisabled.length === 0
       ? this.#ranges
-      : [...this.#ranges, ...this.#gaps, ...this.#unsampled, ...this.#catchingUp, ...this.#undecodable]
+      : this.#ranges.concat(this.#gaps, this.#unsampled, this.#catchingUp, this.#undecodable, this.#whileDisabled)
   }
 
   set all(all: ReadonlyArray<SkippedRange>) {
     if (all.length + this.all.length > 0) this.onChange?.()
     this.#ranges = all.filter(
-      (range) => !isGap(range) && !isUnsampled(range) && !isCatchingUp(range) && !isUndecodable(range),
+      (range) =>
+        !isGap(range) &&
+        !isUnsampled(range) &&
+        !isCatchingUp(range) &&
+        !isUndecodable(range) &&
+        !isWhileDisabled(range),
     )
+    this.#whileDisabled = all.filter(isWhileDisabled)
     this.#undecodable = all.filter(isUndecodable).toSorted(byStart)
     this.#catchingUp = all.filter(isCatchingUp)
     this.#gaps = all.filter(isGap)
@@ -250,7 +268,7 @@ export class SkippedStatus {
   /**
    * Forgets the primaries that are read again after a cursor. Returns whether there were any. If the cursor is inside a
    * primary, the undecodable events there stay, because they may be before it. Lost events always stay, because nothing
-   * reads them again. The count of a cut range is an estimate.
+   * reads them again. So does an open range, which may have to begin earlier. The count of a cut range is an estimate.
    */
   cut(cursor: Cursor): boolean {
     const lastKept = (range: SkippedRange) => {
@@ -262,6 +280,7 @@ export class SkippedStatus {
     this.#streak = null
     return this.narrow((range) => {
       const { from, to, count } = range
+      if (isOpen(range) && to > lastKept(range)) return endingAt(range, cursor)
       const last = Math.min(to, lastKept(range))
       return from > last
         ? null
@@ -272,6 +291,7 @@ export class SkippedStatus {
   get error(): string | null {
     return (
       this.ranges
+        .concat(this.whileDisabled)
         .map((range) => skippedText(range, this.noun))
         .concat(undecodableText(this.#undecodable, this.noun) ?? [])
         .join("; ") || null

@@ -1,5 +1,6 @@
 import { Clock, Effect, Struct } from "effect"
 import type { CheckedSet } from "../../definitions/check/definitions.ts"
+import { withDisabledBlocks } from "../../definitions/consequences/disabled-monitors.ts"
 import { lostSinks } from "../../definitions/consequences/lost-sinks.ts"
 import { risksOfChange } from "../../definitions/consequences/missed-payments.ts"
 import { findArrivals } from "../../definitions/moves/arrivals.ts"
@@ -76,13 +77,14 @@ export const put = Effect.fnUntraced(function* <E>(
   const take = Effect.fnUntraced(function* (closed: ReadonlyArray<string>) {
     const moves = yield* judgeMoves(parts, set, deleted, arrivals)
     const risks = yield* risksOfChange({ ...parts, activity: (id) => supervisors.get(id)?.activity() }, set, deleted)
+    const gaps = yield* withDisabledBlocks(parts, set, moves.gaps)
     yield* writer.commit({
       ...(deletes && deletionsOf(deleted)),
       putNetworks: set.networks,
       putSinks: set.sinks,
       lists: set.lists,
       putMonitors: set.monitors.map(({ stored: monitor }) => monitor),
-      putSkipped: moves.gaps.map(({ id, skipped }) => ({ id, skipped })),
+      putSkipped: gaps.map(({ id, skipped }) => ({ id, skipped })),
       listUsers,
       putRoutes: set.routes,
       putSilences: set.silences,
@@ -93,7 +95,7 @@ export const put = Effect.fnUntraced(function* <E>(
       seeds: [...seeds, ...derived.seeds, ...moves.notes, ...(yield* notesOfDeleted(parts, deleted.network))],
       notices: owedNotices(catalog, parts.sinks, notices, yield* Clock.currentTimeMillis),
     })
-    for (const { tracked, skipped } of moves.gaps) if (tracked) loadSkipped(tracked, skipped)
+    for (const { tracked, skipped } of gaps) if (tracked) loadSkipped(tracked, skipped)
     for (const [id, text] of moves.unfinal) catalog.unfinalNetworks.set(id, text)
     for (const { text } of notices) yield* Effect.logInfo(text)
     for (const text of moves.warnings) yield* Effect.logWarning(text)

@@ -1,10 +1,12 @@
 import { Cause, Clock, Effect, Exit, FiberHandle, type Scope, type Semaphore } from "effect"
 import { thrownText } from "../../plugin/guard/place.ts"
+import { trackedOf } from "../../definitions/catalog/monitor-table.ts"
 import { FeedHub } from "../../history/feed/hub.ts"
 import type { Cursor } from "../../model/cursor.ts"
 import { sourceRevisionOf } from "../../model/resource.ts"
 import { type NetworkFault, OwnedNetwork } from "../../flow/ownership/owned-network.ts"
 import { untilStored } from "../../flow/ownership/until-stored.ts"
+import { makeSkippedReporter } from "../../flow/pipeline/skipped.ts"
 import type { StaleBatch } from "../../flow/pipeline/stale-batch.ts"
 import { NetworkMonitors } from "../../flow/pipeline/monitors.ts"
 import { makePipeline, type Pipeline } from "../../flow/pipeline/pipeline.ts"
@@ -132,6 +134,7 @@ const startRun = Effect.fnUntraced(function* (pipeline: Pipeline) {
   const { status } = condition
   const cache = yield* SourceCache
   const owned = yield* OwnedNetwork
+  const skipped = yield* makeSkippedReporter
   /** The revision of the network and secrets that the source was started with; null while the source is stopped. */
   let revision: string | null = null
   const source = yield* makeSourceSlot(runSource(pipeline), mailbox.send({ _tag: "SourceEnded" }))
@@ -160,8 +163,21 @@ const startRun = Effect.fnUntraced(function* (pipeline: Pipeline) {
     return known || without === "" ? Effect.void : Effect.logWarning(`the network does not wait: ${without}`)
   }
 
+  /** Stores that disabled monitors also miss what is read again after a rollback. No batch tells that, since none has them. */
+  const resumeDisabled = Effect.suspend(() => {
+    const committed = pipeline.committed()
+    if (committed === null) return Effect.void
+    const disabled = catalog.monitors
+      .withSkipped()
+      .filter(({ stored: { definition } }) => definition.network === network && !definition.enabled)
+      .map((entry) => trackedOf(entry)!)
+      .filter((one) => one.skipped.hasOpenRange)
+    return skipped.resume(new Map(disabled.map((one) => [one.id, one])), committed)
+  })
+
   const refresh = Effect.gen(function* () {
     publishInterests()
+    yield* resumeDisabled
     pipeline.resolveEndedAlerts()
     pipeline.wakeConfirmer()
     condition.refreshed.notify()

@@ -247,6 +247,13 @@ export const rewindNetwork = {
   output: Network,
 }
 
+export const dismissSkippedBlocks = {
+  ...atomic,
+  name: "dismissSkippedBlocks",
+  input: Schema.Struct({ id: Schema.String, from: Schema.Number, to: Schema.Number }),
+  output: Schema.Boolean,
+}
+
 export const recheckNetwork = {
   ...atomic,
   name: "recheckNetwork",

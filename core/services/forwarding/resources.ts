@@ -68,6 +68,9 @@ export const forwardResources = Effect.gen(function* () {
   const rewind = owners.serve(operations.rewindNetwork, (id, { to, ...rest }) => local.rewindNetwork(id, to, rest))
   const deleteNetwork = owners.serve(operations.deleteNetwork, local.deleteNetwork)
   const discardMonitor = owners.serve(operations.discardMonitor, (_, id) => local.deleteMonitor(id, { discard: true }))
+  const dismiss = owners.serve(operations.dismissSkippedBlocks, (_, { id, ...blocks }) =>
+    local.dismissSkippedBlocks(id, blocks),
+  )
 
   const askToSpare = forwarder.serve(operations.spareRequests, ({ network, node, wanted }) =>
     engine.secondarySources.spareHere(network, node, wanted),
@@ -130,6 +133,11 @@ export const forwardResources = Effect.gen(function* () {
           return network !== undefined && options?.discard ? discardMonitor(network, id) : local.deleteMonitor(id)
         }),
       ),
+    dismissSkippedBlocks: (id, { from, to }) =>
+      Effect.andThen(engine.sync, () => {
+        const network = engine.catalog.monitors.get(id)?.stored.definition.network
+        return network === undefined ? local.dismissSkippedBlocks(id, { from, to }) : dismiss(network, { id, from, to })
+      }),
     pauseNetwork: (id) => pause(id, null),
     resumeNetwork: (id, options) => resume(id, { endJournalGap: options?.endJournalGap === true }),
     rewindNetwork: (id, to, options) => rewind(id, { ...options, to }),

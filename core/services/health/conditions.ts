@@ -6,7 +6,7 @@ import {
   type MonitorProblem,
   problemsOf,
 } from "../../definitions/catalog/monitor-errors.ts"
-import { mistakesOf } from "../../definitions/warnings/warnings.ts"
+import { ledgersOf, mistakesOf } from "../../definitions/warnings/warnings.ts"
 import type { Condition } from "../../model/condition.ts"
 import type { NetworkActivity } from "../../runtime/network/network-condition.ts"
 import { currentTroubles, type Trouble } from "../../plugin/trouble.ts"
@@ -52,6 +52,8 @@ export interface AllConditions extends Conditions {
   readonly monitorProblems: ReadonlyArray<ReportedProblem>
   readonly networkOf: (monitor: string) => string | undefined
   readonly sinksOf: (monitor: string) => ReadonlyArray<string>
+  /** Those of its sinks that may keep a ledger. */
+  readonly ledgersOf: (monitor: string) => ReadonlyArray<string>
   /** The watch that derives a monitor, if one does. */
   readonly watchOf: (monitor: string) => string | undefined
   /** False if a server of the cluster did not answer, or a network is between two owners. */
@@ -112,6 +114,10 @@ export const allOwnConditions: Effect.Effect<AllConditions, never, Engine | Stor
     sinksOf: (monitor: string) => {
       const definition = engine.catalog.monitors.get(monitor)?.stored.definition
       return definition === undefined ? [] : engine.catalog.effectiveSinks(definition)
+    },
+    ledgersOf: (monitor: string) => {
+      const definition = engine.catalog.monitors.get(monitor)?.stored.definition
+      return definition === undefined ? [] : ledgersOf(engine, definition)
     },
     watchOf: (monitor: string) => engine.catalog.watches.ownersOf(monitor)[0]?.watch,
     isComplete: true,

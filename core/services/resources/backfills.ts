@@ -1,10 +1,14 @@
-import { Effect, Result, Struct } from "effect"
+import { Clock, Effect, Result, Struct } from "effect"
 import { formatTime } from "../../base/format.ts"
 import type { MonitorEntry } from "../../definitions/catalog/catalog.ts"
+import { trackedOf } from "../../definitions/catalog/monitor-table.ts"
 import { Conflict, NotFound, Refused } from "../../definitions/error.ts"
 import { ledgerFlawsOf, routedNow } from "../../definitions/warnings/unsafe-ledgers.ts"
+import { skippedOfMonitor } from "../../flow/pipeline/skipped.ts"
+import { dismissed } from "../../flow/pipeline/while-disabled.ts"
 import { type Problem, problemsText } from "../../model/problem.ts"
-import type { StorageError } from "../../storage/error.ts"
+import { contains, type PrimaryRange } from "../../model/ranges.ts"
+import type { NotOwner, StorageError } from "../../storage/error.ts"
 import { OUTBOX_SINK } from "../../storage/events.ts"
 import { generationsOf, restoredAt } from "../../storage/generation.ts"
 import type { BackfillRequest } from "../../storage/operations/rereads.ts"
@@ -60,6 +64,14 @@ export interface BackfillCommands {
   ) => Effect.Effect<RereadView, Refused | Conflict | NotFound | StorageError>
   /** Stops a running backfill. The matches that it has stored are still delivered. */
   readonly cancelBackfill: (id: string) => Effect.Effect<RereadView, Conflict | NotFound | StorageError>
+  /**
+   * Gives up the payments that a monitor missed while it was disabled, in place of their backfill. It ends each fault
+   * `disabled_unread` whose blocks are all among these, and returns whether there was one.
+   */
+  readonly dismissSkippedBlocks: (
+    id: string,
+    blocks: PrimaryRange,
+  ) => Effect.Effect<boolean, Conflict | NotFound | NotOwner | StorageError>
 }
 
 /**
@@ -230,7 +242,27 @@ export const makeBackfillCommands = Effect.gen(function* () {
     return yield* stored(network, id)
   })
 
+  const dismissSkippedBlocks = Effect.fn("Resources.dismissSkippedBlocks")(function* (
+    id: string,
+    blocks: PrimaryRange,
+  ) {
+    const { network } = (yield* known(id)).stored.definition
+    const { owner } = yield* (yield* engine.claimed(network)).ownership
+    const tracked = trackedOf(yield* known(id))
+    if (tracked === undefined)
+      return yield* new Conflict({ reason: `monitor "${id}" does not compile; correct it first` })
+    const now = yield* Clock.currentTimeMillis
+    const named = tracked.skipped.whileDisabled.filter((range) => contains(blocks, range))
+    tracked.skipped.narrow((range) => (named.includes(range) ? dismissed(range, now) : range))
+    // Also if nothing has changed, because this may repeat a call that could not store its change.
+    yield* storage.putSkipped(owner, [skippedOfMonitor(tracked)])
+    for (const { from, to } of named)
+      yield* Effect.logInfo(`monitor ${id} gives up the skipped blocks ${from} to ${to} on request`)
+    return named.length > 0
+  })
+
   return {
+    dismissSkippedBlocks,
     backfills: Effect.suspend(() => Effect.map(jobsOf([...catalog.networks.keys()]), (jobs) => jobs.map(viewOf))),
     backfillMonitor: Effect.fn("Resources.backfillMonitor")((id: string, options: BackfillOptions) =>
       Effect.flatMap(resolve(id, options), (resolved) => engine.exclusively(start(id, resolved))),

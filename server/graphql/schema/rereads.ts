@@ -196,6 +196,21 @@ mutation("cancelBackfill", {
   resolve: ({ id }) => Resources.use((resources) => resources.cancelBackfill(id)).pipe(Effect.flatMap(monitorOf)),
 })
 
+mutation("dismissSkippedBlocks", {
+  scope: "admin",
+  type: "Boolean",
+  description:
+    "Gives up the payments that a monitor missed while it was disabled, in place of their backfill. It ends each fault " +
+    "`disabled_unread` whose blocks are all from `from` to `to`, and returns whether there was one.",
+  args: {
+    id: arg.id({ description: "The monitor's id." }),
+    from: arg({ type: "BigInt", description: "The first block that the fault names." }),
+    to: arg({ type: "BigInt", description: "The last block that the fault names." }),
+  },
+  resolve: ({ id, from, to }) =>
+    Resources.use((resources) => resources.dismissSkippedBlocks(id, { from: Number(from), to: Number(to) })),
+})
+
 mutation("cancelRecheck", {
   scope: "operate",
   type: RereadType,

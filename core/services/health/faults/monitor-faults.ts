@@ -8,7 +8,7 @@ import { type Fault, faultOf, reportedFault } from "./fault.ts"
  * are no faults.
  */
 export const monitorFaults = (
-  { monitorProblems, networkOf, sinksOf, watchOf }: AllConditions,
+  { monitorProblems, networkOf, sinksOf, ledgersOf, watchOf }: AllConditions,
   backfills: ReadonlyArray<RereadView>,
 ): ReadonlyArray<Fault> => [
   ...monitorProblems.map(({ monitor, code, ...details }) => {
@@ -18,7 +18,8 @@ export const monitorFaults = (
     return reportedFault(known, {
       kind: "monitor",
       resource: monitor,
-      sinks: sinksOf(monitor),
+      // A chat needs no news of the payments that were missed on purpose.
+      sinks: code === "disabled_unread" ? ledgersOf(monitor) : sinksOf(monitor),
       ...(network && { network }),
       ...(watch && { watch }),
       ...details,

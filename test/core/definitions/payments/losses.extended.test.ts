@@ -136,23 +136,6 @@ describe("a payment monitor that loses a token", () => {
   )
 })
 
-it.live(
-  "a payment monitor that is disabled and enabled again names the backfill both times, and an alarm does not",
-  scenario(function* ({ start, sound, logged }) {
-    const monitors = [tokenDeposits(), tokenDeposits({ include: [] }, { id: "alarm" })]
-    const { resources, runtime } = yield* start({ resources: { ...sound, monitors } }, { reads: true })
-    yield* waitFor("block 18", networkNow(runtime, "eth"), ({ checkpoint }) => checkpoint?.cursor.primary === 18)
-    const disabled = yield* resources.updateMonitor({ id: "deposits", enabled: false })
-    assert.include(disabled.warning, "`blockwatcher backfill deposits --from 19 --sink ledger`")
-    const enabled = yield* resources.updateMonitor({ id: "deposits", enabled: true })
-    assert.match(enabled.warning!, /was disabled.*`blockwatcher backfill deposits --from \w+ --sink ledger`/)
-    assert.isNull((yield* resources.updateMonitor({ id: "alarm", enabled: false })).warning)
-    assert.isNull((yield* resources.updateMonitor({ id: "alarm", enabled: true })).warning)
-    assert.deepStrictEqual(logged(/backfill/), [`Warn: ${disabled.warning}`, `Warn: ${enabled.warning}`])
-    assert.isNull((yield* resources.updateMonitor({ id: "deposits", title: "Deposits" })).warning)
-  }),
-)
-
 describe("the backfill that a warning names delivers the deposit that was missed", () => {
   type Step = (resources: Resources["Service"]) => Effect.Effect<{ readonly warning?: string | null }, unknown>
   const changes: Record<string, { readonly lose: Step; readonly undo: Step }> = {
@@ -168,10 +151,6 @@ describe("the backfill that a warning names delivers the deposit that was missed
       lose: (resources) => resources.putMonitor(tokenDeposits({ address: DAI })),
       undo: (resources) => resources.putMonitor(tokenDeposits()),
     },
-    "after the monitor was disabled": {
-      lose: (resources) => resources.updateMonitor({ id: "deposits", enabled: false }),
-      undo: (resources) => resources.updateMonitor({ id: "deposits", enabled: true }),
-    },
   }
   for (const [title, { lose, undo }] of Object.entries(changes)) {
     it.live(
@@ -180,10 +159,7 @@ describe("the backfill that a warning names delivers the deposit that was missed
         const log = transfer(1, 2, 3, 700)
         const receiverTopic = `0x${BOB.slice(2).toLowerCase().padStart(64, "0")}`
         chain.mine(1, [{ ...log, address: USDC.toLowerCase(), topics: log.topics.with(2, receiverTopic) }])
-        // The alarm keeps the network reading while the other monitor is disabled.
-        const alarm = tokenDeposits({ include: [] }, { id: "alarm", sinks: [] })
-        const program = { resources: { ...sound, monitors: [...sound.monitors, alarm] } }
-        const { resources, runtime } = yield* start(program, { reads: true })
+        const { resources, runtime } = yield* start({ resources: sound }, { reads: true })
         const readTo = (block: number) =>
           waitFor(
             `block ${block}`,
@@ -192,7 +168,7 @@ describe("the backfill that a warning names delivers the deposit that was missed
           )
         yield* readTo(19)
         const { warning } = yield* lose(resources)
-        if (!title.includes("disabled")) assert.include(warning, "the blocks 20 to 31")
+        assert.include(warning, "the blocks 20 to 31")
         chain.mine(20)
         yield* readTo(39)
         assert.isEmpty(receiver.requests)

@@ -26,7 +26,9 @@ export const forgetBackfilled = Effect.fnUntraced(function* (monitor: string) {
   if (ledgersOf({ catalog, sinks: registry }, entry.stored.definition).some((sink) => !sinks.includes(sink))) return
   const isEndedByBackfill = (range: SkippedRange) =>
     needsBackfill(range) || (isRecheckable(range) && (!isStateful || range.to < watchedFromOf(entry)))
-  const isRead = (range: SkippedRange) => isEndedByBackfill(range) && contains({ from, to: to.primary }, range)
+  // If the monitor was disabled just now, its new range has no blocks yet, and must stay.
+  const isRead = (range: SkippedRange) =>
+    range.to >= range.from && isEndedByBackfill(range) && contains({ from, to: to.primary }, range)
   if (compiled.skipped.narrow((range) => (isRead(range) ? null : range)))
     yield* storage.putSkipped(owner, [skippedOfMonitor(compiled)])
 })
