@@ -32,8 +32,10 @@ export const hasStaleList = async (em: EntityManager, { lists = [] }: ResourceCh
   return false
 }
 
-/** The `min_head` of a new mark on the network `p`: -1 if it is not reading, or is reading history. */
-const MIN_HEAD = "CASE WHEN p.caught_up = 1 AND p.paused = 0 AND p.is_held = 0 THEN NULL ELSE CAST(? AS bigint) END"
+/** The `min_head` of a new mark on the network `p`: -1 if it is paused or held, or is reading history. */
+const MIN_HEAD = `CASE WHEN p.caught_up = 1 AND p.paused = 0
+  AND NOT EXISTS (SELECT 1 FROM blockwatcher_holds WHERE holds_networks = 1 AND (p.is_held = 1 OR cause <> 'new_database'))
+  THEN NULL ELSE CAST(? AS bigint) END`
 
 /**
  * Marks new entries on a network, so that they count from what it has not committed. In a primary that is partly

@@ -73,11 +73,11 @@ const checkRecords = ({ match, record }: KnownMatch, { action, registry }: Reque
 
 const checkDispatch = ({ isInFeed, hasEvent, states }: Dispatch, { action, registry }: Request): Decision | null => {
   const atOutbox = states.get(OUTBOX_SINK)
-  const atAction = registry.namesOf(action.name).map((name) => states.get(recipientOfAction(name)))
-  if (atAction.includes("unconfirmed") || atOutbox === "unconfirmed")
+  const atAction = new Set(registry.namesOf(action.name).map((name) => states.get(recipientOfAction(name))))
+  if (atAction.has("unconfirmed") || atOutbox === "unconfirmed")
     return refuse("it waits for its confirmations, and is applied when it has them")
   if (atOutbox === "pending" || atOutbox === "offered") return leave("it is on its way to the action")
-  if (atOutbox === "dead") return refuse("it is a dead letter; replay that instead")
+  if (atOutbox === "dead" || atAction.has("dead")) return refuse("it is a dead letter; replay that instead")
   const wasSent = isInFeed || hasEvent || atOutbox === "delivered"
   return wasSent ? null : refuse("its monitor may not have matched it; backfill its block")
 }

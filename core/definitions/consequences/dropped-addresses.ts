@@ -1,36 +1,37 @@
-/* Finds the addresses and tokens that a payment monitor accepts before a change, and no longer after it. */
+/*
+ * Warns if an edit takes an address from a payment monitor, by its selector, its predicate or the choice of another list.
+ * What was mined before the edit is set aside. But only a list remembers its former members, so later payments are ignored.
+ */
 import { isDeepStrictEqual } from "node:util"
-import { Effect, Result } from "effect"
+import { Effect } from "effect"
 import { forEachYielding } from "../../base/for-each-yielding.ts"
+import { firstFew } from "../../base/text.ts"
 import type { AddressFormat } from "../../model/fields.ts"
 import type { PaymentFilter } from "../../plugin/contract/source.ts"
 import type { ListChange } from "../../storage/operations/lists.ts"
 import type { Catalog, MonitorEntry } from "../catalog/catalog.ts"
+import type { CheckedSet } from "../check/definitions.ts"
+import type { Deleted } from "../seeds/prune.ts"
+import { type PaymentRisk, paymentRisks } from "../warnings/payment-risks.ts"
+import type { Surroundings } from "../warnings/warnings.ts"
 import {
   acceptsStrangers,
+  addressFormatOf,
+  isEnabledPaymentMonitor,
+  paymentScopeOf,
   isInPredicate,
   mayPassPredicate,
   outlineOf,
   predicateListsOf,
 } from "../warnings/payment-monitor.ts"
 
+/** How many addresses one warning shows. */
+const MAX_SHOWN = 5
+
 /** One version of a monitor, with one of its filters. */
 interface Version {
   readonly entry: MonitorEntry
   readonly filter: PaymentFilter
-}
-
-/** The lists whose members a monitor accepts. A list of your own wallets only excludes, so it is not among them. */
-export const allowListsOf = ({ active }: MonitorEntry): ReadonlySet<string> => {
-  const uses = Result.getOrUndefined(active)?.compiled.lists?.uses ?? []
-  return new Set(uses.filter(({ onlyExcludes }) => onlyExcludes !== true).map(({ list }) => list))
-}
-
-/** The lists of a filter: that of the selector, and those of the predicate. */
-export const listsOfFilter = ({ entry, filter }: Version): ReadonlyArray<string> => {
-  const { addresses } = filter
-  const ofSelector = addresses !== undefined && "list" in addresses ? [addresses.list] : []
-  return [...ofSelector, ...predicateListsOf(entry, filter)]
 }
 
 /** The canonical addresses among some texts. It yields, because a list can have a million. */
@@ -76,9 +77,9 @@ const isUntouched = (before: Version, after: Version): boolean => {
 
 /**
  * The canonical addresses that an edit takes from a filter. There are none if the monitor accepted any address before,
- * because naming the tokens or customers for the first time is a correction.
+ * because naming the customers for the first time is a correction.
  */
-export const addressesDroppedByEdit = Effect.fnUntraced(function* (
+const addressesDroppedByEdit = Effect.fnUntraced(function* (
   catalog: Catalog,
   format: AddressFormat,
   changes: ReadonlyArray<ListChange>,
@@ -95,4 +96,40 @@ export const addressesDroppedByEdit = Effect.fnUntraced(function* (
     if (!isAccepted && mayPassPredicate(before.entry, before.filter, address)) dropped.push(address)
   })
   return dropped
+})
+
+const risksOfEdit = Effect.fnUntraced(function* (
+  { catalog, plugins }: Surroundings,
+  lists: ReadonlyArray<ListChange>,
+  after: MonitorEntry,
+) {
+  const risks: Array<PaymentRisk> = []
+  const { id, network: networkId, enabled } = after.stored.definition
+  const before = catalog.monitors.get(id)
+  if (!enabled || before?.stored.definition.network !== networkId || !isEnabledPaymentMonitor(before)) return risks
+  const network = catalog.networks.get(networkId)!.definition
+  const format = addressFormatOf(plugins, network)
+  if (format === undefined || before.stored.matchRevision === after.stored.matchRevision) return risks
+  const filtersOf = (entry: MonitorEntry) => paymentScopeOf(plugins, network, entry)?.filters ?? []
+  for (const filter of filtersOf(before).filter(({ role }) => role !== "asset")) {
+    const filterAfter = filtersOf(after).find(({ role }) => role === filter.role)
+    if (filterAfter === undefined) continue
+    const versions = [
+      { entry: before, filter },
+      { entry: after, filter: filterAfter },
+    ] as const
+    const dropped = yield* addressesDroppedByEdit(catalog, format, lists, ...versions)
+    if (dropped.length === 0) continue
+    const shown = firstFew(dropped, MAX_SHOWN, (address) => format.format(address))
+    const pronoun = dropped.length === 1 ? "it" : "them"
+    const text = `monitor "${id}" no longer watches ${shown}, so later payments to ${pronoun} are neither credited nor set aside. To have those set aside, keep your addresses in one list, and remove them from that`
+    risks.push({ level: "Warn", text })
+  }
+  return risks
+})
+
+/** Says how a change puts payments at risk, both by itself and by its definitions. Call it before the change is stored. */
+export const risksOfChange = Effect.fnUntraced(function* (around: Surroundings, set: CheckedSet, deleted: Deleted) {
+  const ofEdits = yield* Effect.forEach(set.monitors, (after) => risksOfEdit(around, set.lists, after))
+  return [...ofEdits.flat(), ...paymentRisks(around, set, deleted)]
 })

@@ -38,7 +38,7 @@ import { checkConflicts } from "../check/conflicts.ts"
 import type { CheckedSet, CurrentDefinitions } from "../check/definitions.ts"
 import { confirmationsWarnings } from "../warnings/confirmations.ts"
 import { lostSinks } from "../consequences/lost-sinks.ts"
-import { type Parts as RiskParts, risksOfChange } from "../consequences/missed-payments.ts"
+import { risksOfChange } from "../consequences/dropped-addresses.ts"
 import { shortenedWaits } from "../consequences/shortened-waits.ts"
 import { droppedEvents } from "../consequences/waiting-events.ts"
 import { DEFINED_KINDS, type DefinedKind, type Definition, storedOf } from "../catalog/stored-definitions.ts"
@@ -236,7 +236,7 @@ const followedWarnings = (
 
 /** Compares seeds with the stored resources, and checks everything but backlogs. Stores nothing. */
 export const planSeeds = Effect.fnUntraced(function* (
-  current: CurrentDefinitions & Pick<RiskParts, "activity">,
+  current: CurrentDefinitions,
   read: ReadSeeds,
   options: PruneOptions,
   mayBeDerived: (monitor: string) => boolean,
@@ -297,7 +297,7 @@ export const planSeeds = Effect.fnUntraced(function* (
   const parts = { catalog, storage: yield* Storage, plugins: yield* Plugins, sinks: current.sinks }
   const dropped = yield* droppedEvents(parts, set)
   const shortened = yield* shortenedWaits(parts, set, deleted)
-  const risks = (yield* risksOfChange({ ...parts, activity: current.activity }, set, deleted)).map(({ text }) => text)
+  const risks = (yield* risksOfChange(parts, set, deleted)).map(({ text }) => text)
   const renames = findRenames(catalog, set, seeds, deleted.monitor)
   const sinks = new Map([...current.sinks.all(), ...set.sinks].map(({ definition }) => [definition.id, definition]))
   for (const sink of sinks.values().filter(({ id }) => !deleted.sink.has(id)))

@@ -55,8 +55,9 @@ const repeatChanges = (record: HoldRecord): string => {
     missingSince === null ? "an earlier time as `since`" : `\`since: "${timeOf(missingSince - SINCE_MARGIN_MS)}"\``
   return (
     `Repeat every change that you have made ${since(record)}, also in your own tables: networks, monitors, own wallets and deposit addresses. ` +
-    "Add each newer address, even one that you have retired again, and remove none yet." +
-    (hasReadOn ? ` The networks have already read on without them, so add them with changeList, and pass ${time}.` : "")
+    (hasReadOn
+      ? `Add each newer address, even one that you have retired again, and remove none yet. The networks have already read on without them, so add them with changeList, and pass ${time}.`
+      : "Add each newer address, even one that you have retired again. Then remove all that you have retired.")
   )
 }
 
@@ -71,7 +72,9 @@ const decideParked = ({ payouts }: Pick<Waiting, "payouts">): string =>
 /** A payment can be mined before the time of the loss, and credited after it. */
 const checkLedgers = (record: HoldRecord): ReadonlyArray<string> => [
   `Once the networks have caught up, check each ledger with \`blockwatcher reconcile\`, ${record.hasReadOn ? `from well before ${timeOfLoss(record)}` : "from the block that `restore` has printed"}. Pass --rows with an export of its table, and follow the advice.`,
-  `Remove the addresses that you had retired ${since(record)}. Their late payments are credited now, so debit any that you had refunded or credited by hand.`,
+  record.hasReadOn
+    ? `Remove the addresses that you had retired ${since(record)}. Their late payments are credited now, so debit any that you had refunded or credited by hand.`
+    : "Decide on the payments that `blockwatcher dead-letters list` shows as set aside, such as those to the addresses that you have just removed. Send each that you had credited before the loss, and discard each that you had refunded or discarded.",
 ]
 
 /** Two databases are never saved at the same moment, and the runtime knows only the time of its own. */

@@ -15,15 +15,12 @@ export interface PredicateOutline {
   readonly comparisons: ReadonlyArray<{
     readonly text: string
     readonly fields: ReadonlySet<string>
-    /** Whether it tests an order, as a minimum does. */
-    readonly isLimit: boolean
   }>
   /** The tests such as `args.to in list('customers')` that let events pass. Those that only exclude are left out. */
   readonly allowLists: ReadonlyArray<{ readonly field: string; readonly list: string }>
 }
 
-const LIMITS: ReadonlySet<string> = new Set(["<", "<=", ">", ">="])
-const COMPARISONS: ReadonlySet<string> = new Set(["==", "!=", "in", ...LIMITS])
+const COMPARISONS: ReadonlySet<string> = new Set(["==", "!=", "in", "<", "<=", ">", ">="])
 
 export const isNode = (value: unknown): value is Node => Predicate.hasProperty(value, "op")
 
@@ -77,7 +74,6 @@ export const outlinePredicate = (source: string | null): PredicateOutline => {
     comparisons: comparisons.map((node) => ({
       text: source.slice(node.start, node.end).replaceAll(/\s/g, ""),
       fields: fieldsIn(node),
-      isLimit: LIMITS.has(node.op),
     })),
     allowLists: nodes.flatMap((node) => allowListOf(root, node)),
   }

@@ -18,7 +18,7 @@ import type { Storage } from "../../storage/storage.ts"
 import type { ResourceChanges } from "../../storage/stored.ts"
 import type { CheckedSet } from "../../definitions/check/definitions.ts"
 import type { Deleted } from "../../definitions/seeds/prune.ts"
-import { idOf } from "../../definitions/catalog/monitor-table.ts"
+import { listsInUseBy } from "../../definitions/check/lists.ts"
 import { paymentLedgersOf } from "../../definitions/warnings/ledgers.ts"
 import { hasUnreadBlocks } from "../../storage/operations/set-aside/ended-definitions.ts"
 import { Conflict, type NotFound } from "../../definitions/error.ts"
@@ -59,6 +59,8 @@ export interface Deletions {
     check: NetworkCheck,
     discard: boolean,
   ) => Effect.Effect<void, Exclude<DeletionError, StaleResources> | NotFound>
+  /** Fails if the former definition of a payment monitor would lose a list before it has read its last blocks. */
+  readonly requireListUnneeded: (list: string) => Effect.Effect<void, Conflict | StorageError>
   /** Fails if deleting these, while a set is put, would drop a delivery, a dead letter or the end of an alert. */
   readonly requireDeletable: (
     set: CheckedSet,
@@ -135,12 +137,8 @@ export const makeDeletions = Effect.fnUntraced(function* (
     const waiting = by.monitor === undefined ? undefined : (yield* waitingOf([by.monitor])).get(by.monitor)
     const { owed, unconfirmed, dead, actions } = yield* storage.debts(by)
     const ended = by.network === undefined || by.sink !== undefined ? [] : yield* storage.endedDefinitions(by.network)
-    const isEndingPayments =
-      by.network !== undefined && catalog.enabledMonitorsOf(by.network).some((entry) => setsAside(idOf(entry)))
     const remaining = [
-      ...(isEndingPayments || ended.some(hasUnreadBlocks)
-        ? ["has blocks to read for an edited or deleted payment monitor"]
-        : []),
+      ...(ended.some(hasUnreadBlocks) ? ["has blocks to read for an edited or deleted payment monitor"] : []),
       ...(waiting ? [`has ${waitingText(waiting)}`] : []),
       ...(hasAlerts ? ["has alerts to resolve"] : []),
       ...(owed > 0 ? [`has a backlog of ${counted(owed, "delivery", "deliveries")}`] : []),
@@ -272,7 +270,23 @@ export const makeDeletions = Effect.fnUntraced(function* (
     )
   }
 
+  const requireListUnneeded = Effect.fnUntraced(function* (list: string) {
+    for (const network of catalog.networks.keys()) {
+      const ending = catalog.monitorsOf(network).filter((entry) => listsInUseBy(entry).has(list))
+      const ended = (yield* storage.endedDefinitions(network)).filter(hasUnreadBlocks)
+      const [monitor] = [
+        ...ending.map(({ stored }) => stored.definition.id).filter(setsAside),
+        ...ended.flatMap(({ definition }) => (JSON.stringify(definition).includes(list) ? definition.id : [])),
+      ]
+      if (monitor === undefined) continue
+      return yield* new Conflict({
+        reason: `list "${list}" is still needed to set aside the payments that were mined before monitor "${monitor}" changed; delete it once network "${network}" has read those blocks`,
+      })
+    }
+  })
+
   const requireDeletable = Effect.fnUntraced(function* (set: CheckedSet, deleted: Deleted) {
+    yield* Effect.forEach(deleted.list, requireListUnneeded)
     const ending = new Set(deleted.monitor)
     for (const { stored } of set.monitors) {
       const { id, enabled } = stored.definition
@@ -323,5 +337,13 @@ export const makeDeletions = Effect.fnUntraced(function* (
     (deletion, _, deleted) => Effect.ensuring(deletion, refresh(deleted.network)),
   )
 
-  return { deleteMonitor, deleteSink, deleteRules, deleteNetwork, requireDeletable, whileDeletable }
+  return {
+    deleteMonitor,
+    deleteSink,
+    deleteRules,
+    deleteNetwork,
+    requireListUnneeded,
+    requireDeletable,
+    whileDeletable,
+  }
 })

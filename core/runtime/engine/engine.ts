@@ -96,6 +96,7 @@ export class Engine extends Context.Service<
       set: CheckedSet,
       deleted: Deleted,
     ) => Effect.Effect<ReadonlyArray<string>, Conflict | StorageError>
+    readonly requireListUnneeded: Deletions["requireListUnneeded"]
     readonly requireDeletable: Deletions["requireDeletable"]
     /** Stores changes of lists, and applies them. Call it within `exclusively`. */
     readonly changeLists: (

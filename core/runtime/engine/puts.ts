@@ -2,7 +2,7 @@ import { Clock, Effect, Struct } from "effect"
 import type { CheckedSet } from "../../definitions/check/definitions.ts"
 import { withDisabledBlocks } from "../../definitions/consequences/disabled-monitors.ts"
 import { lostSinks } from "../../definitions/consequences/lost-sinks.ts"
-import { risksOfChange } from "../../definitions/consequences/missed-payments.ts"
+import { risksOfChange } from "../../definitions/consequences/dropped-addresses.ts"
 import { findArrivals } from "../../definitions/moves/arrivals.ts"
 import { findInheritances } from "../../definitions/moves/inherited-lists.ts"
 import { judgeMoves } from "../../definitions/moves/judge.ts"
@@ -76,7 +76,7 @@ export const put = Effect.fnUntraced(function* <E>(
   const arrivals = findArrivals(parts, given, deleted)
   const take = Effect.fnUntraced(function* (closed: ReadonlyArray<string>) {
     const moves = yield* judgeMoves(parts, set, deleted, arrivals)
-    const risks = yield* risksOfChange({ ...parts, activity: (id) => supervisors.get(id)?.activity() }, set, deleted)
+    const risks = yield* risksOfChange(parts, set, deleted)
     const gaps = yield* withDisabledBlocks(parts, set, moves.gaps)
     yield* writer.commit({
       ...(deletes && deletionsOf(deleted)),

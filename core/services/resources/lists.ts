@@ -3,10 +3,9 @@ import { firstFew } from "../../base/text.ts"
 import { joined } from "../../definitions/catalog/monitor-errors.ts"
 import { EMPTY_SET } from "../../definitions/check/definitions.ts"
 import { addressFormatsOf, checkList, usersAmong } from "../../definitions/check/lists.ts"
-import { risksOfChange } from "../../definitions/consequences/missed-payments.ts"
 import { Conflict, NotFound, Refused, revisionConflict } from "../../definitions/error.ts"
 import { NOTHING_DELETED } from "../../definitions/seeds/prune.ts"
-import { logPaymentRisks } from "../../definitions/warnings/payment-risks.ts"
+import { logPaymentRisks, paymentRisks } from "../../definitions/warnings/payment-risks.ts"
 import type { NetworkView } from "../../definitions/views.ts"
 import type { PutInputs } from "../../definitions/input/put-inputs.ts"
 import { checkValues, readValue } from "../../flow/lists/changes.ts"
@@ -104,7 +103,7 @@ export interface ListCommands {
     id: string,
     edit: ListEdit,
   ) => Effect.Effect<ListSummary, Refused | Conflict | NotFound | StorageError>
-  /** Deletes a list. It fails with `Conflict` while a monitor uses the list. */
+  /** Deletes a list. It fails with `Conflict` while a monitor uses the list, or a former one still reads blocks with it. */
   readonly deleteList: (id: string) => Effect.Effect<void, Conflict | NotFound | StorageError>
 }
 
@@ -155,7 +154,7 @@ export const makeListCommands = Effect.fnUntraced(function* (
   /** Stores changes in one transaction, and returns the list of the first. */
   const store = Effect.fnUntraced(function* (changes: ReadonlyArray<ListChange>) {
     const { id } = changes[0]!
-    const risks = yield* risksOfChange({ ...engine, storage }, { ...EMPTY_SET, lists: changes }, NOTHING_DELETED)
+    const risks = paymentRisks(engine, { ...EMPTY_SET, lists: changes }, NOTHING_DELETED)
     if (changes.some(hasEffect)) yield* engine.changeLists({ lists: changes })
     yield* logPaymentRisks(risks)
     const list = all.get(id) ?? (yield* new Conflict({ reason: `another process has just deleted list "${id}"` }))
@@ -272,6 +271,7 @@ export const makeListCommands = Effect.fnUntraced(function* (
       const reason = `list "${id}" is used by the monitors ${monitors.join(", ")}; remove it from them first`
       return yield* new Conflict({ reason })
     }
+    yield* engine.requireListUnneeded(id)
     yield* engine.changeLists({ deleteLists: [id] })
     yield* Effect.logInfo(`list ${id} is deleted on request`)
   })

@@ -1,6 +1,6 @@
 import { Clock, Effect, Predicate, Result, String as Strings } from "effect"
 import { joined } from "../../definitions/catalog/monitor-errors.ts"
-import { risksOfChange } from "../../definitions/consequences/missed-payments.ts"
+import { risksOfChange } from "../../definitions/consequences/dropped-addresses.ts"
 import { droppedEvents } from "../../definitions/consequences/waiting-events.ts"
 import { checkConflicts } from "../../definitions/check/conflicts.ts"
 import { unstorableValues } from "../../definitions/check/config.ts"
@@ -187,7 +187,7 @@ export const makePutCommands = Effect.fnUntraced(function* (
           yield* Effect.provideContext(checkConflicts(engine, checked), context)
           const moved = yield* engine.checkMoves(checked, NOTHING_DELETED)
           const dropped = kind === "monitor" ? yield* droppedEvents({ catalog, plugins, storage }, checked) : []
-          const risks = yield* risksOfChange({ ...engine, storage }, checked, NOTHING_DELETED)
+          const risks = yield* risksOfChange(engine, checked, NOTHING_DELETED)
           if (options.validateOnly !== true) {
             const records = catalog.seeds.takeOver(kind, id)
             yield* revision === stored && records.length === 0 ? engine.retry(kind, id) : engine.put(checked, records)

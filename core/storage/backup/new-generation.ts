@@ -6,9 +6,11 @@
  */
 import { type Cursor, minCursor, startOf } from "../../model/cursor.ts"
 import { isNewDatabase } from "../../model/hold/record.ts"
+import { FEED_LEDGER } from "../../model/set-aside.ts"
 import { columnsOf, cursorIn, rowOf } from "../columns.ts"
 import { PipelineEntity, SourceRecordEntity } from "../entities/rows.ts"
 import { firstNumber, GENERATION, generationOfEpoch, RESET_RECORD, RESTORED_RECORD } from "../generation.ts"
+import { isSetAsideSql } from "../letter-reason.ts"
 import { beginHold, holdSql, readHolds } from "../operations/holds.ts"
 import { keepRecords } from "../operations/networks.ts"
 import { RESTORED } from "../operations/pruned-ranges.ts"
@@ -95,14 +97,16 @@ const WITHOUT_UNSENT: Sql = {
 }
 
 /**
- * Records that a network may have delivered more than the database knows. A delivery that waited for confirmations may
- * have been sent since, so a reorg retracts it, even at a sink that never got it.
+ * Records that a network may have delivered more than the database knows. A delivery that waited for confirmations, or
+ * was set aside, may have been sent since, so a reorg retracts it, even at a sink that never got it.
  */
 export function* markRestored(network: string): Queries<void> {
   for (const statement of [
     // These may have been sent since, so a reorg must retract them.
     sql`UPDATE deliveries SET state = 'offered' WHERE network = $1 AND settled_at IS NULL AND state = 'pending'`,
     sql`UPDATE deliveries SET attempts = 1 WHERE network = $1 AND state = 'unconfirmed'`,
+    sql`UPDATE deliveries SET attempts = 1
+      WHERE network = $1 AND state = 'dead' AND sink <> '${FEED_LEDGER}' AND ${isSetAsideSql("reason")}`,
     // These may have been resolved since, by a change that is lost.
     sql`UPDATE alert_states SET firing = '{"unsent":"repeat",' || substr(${WITHOUT_UNSENT}, 2)
       WHERE network = $1 AND status = 'firing'`,

@@ -27,8 +27,6 @@ export class SourceReports {
   head = -1
   seen: Pick<TimedHead, "seenAt" | "missedAt"> = { seenAt: 0, missedAt: null }
   timedHead: TimedHead | null = null
-  /** Whether `head` is overdue or stale, so that the chain may be further. */
-  isStuck = false
   /** When the run last reported a head, and anything at all. */
   reportedAt: number | null = null
   heardAt: number

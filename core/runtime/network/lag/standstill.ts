@@ -73,7 +73,6 @@ export const watchStandstill = Effect.fnUntraced(function* (
   let gaps: ReadonlyArray<number> = []
   let lastHead = -1
   let shown: string | null = null
-  let isStuck = false
 
   /**
    * Notes a poll, and returns the arrival of the newest head. A head is new if it is above the last poll's and was not
@@ -137,14 +136,11 @@ export const watchStandstill = Effect.fnUntraced(function* (
       const stuck = advice && `the chain stands still at block ${head.poll.latest}: ${waitingFor}; ${advice}`
       const error = head.staleness ?? stuck ?? (isHalted ? silenceText(head, rhythm?.blockMs) : null)
       setTrouble(head.staleness ? "head_old" : isHalted ? "chain_silent" : null)
-      isStuck = isHalted || Boolean(head.staleness)
       if (error === shown) return
       show((shown = error))
       if (error !== null) yield* Effect.logWarning(error)
       else if (head.seenAt === now) yield* Effect.logInfo(`new blocks are arriving again; the newest is ${poll.latest}`)
     }),
-    /** Whether the last poll's head is overdue or stale, so that the chain may be further. */
-    isStuck: (): boolean => isStuck,
     dueAt: (): number => {
       const at = newest === null ? Infinity : newest.madeAt + newest.poll.standstillMs!
       return at > clock.currentTimeMillisUnsafe() ? at : Infinity

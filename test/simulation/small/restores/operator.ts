@@ -108,7 +108,8 @@ export class Operator {
     const begins = (words: string) => step.startsWith(words)
     if (step.includes("restored your own tables to a time before")) this.#goBackToBooks(timeIn(step)!)
     // All withdrawals go through the actions, and no address is ever retired.
-    if (step.includes("pause any withdrawals") || begins("Remove the addresses")) return
+    if (step.includes("pause any withdrawals") || begins("Remove the addresses") || begins("Decide on the payments"))
+      return
     if (begins("If the ledger is new too")) return this.#release({})
     if (begins("If it has all the data"))
       return isCopy || booksAt !== null ? "go on" : this.#release({ nothingLost: true })
