@@ -15,7 +15,7 @@ const fragment = (text: string) => printed(PAGE, "typescript", text)
 
 it.live("addresses are added, retired and moved without losing a deposit", () =>
   Effect.gen(function* () {
-    const { chain, edit, query, start, waitForDeposits, waitUntilRead } = yield* makeDepositService()
+    const { chain, edit, query, run, start, waitForDeposits, waitUntilRead } = yield* makeDepositService()
     yield* query(printed(PAGE, "sql", "add column retired"))
     edit("main.ts", /^const \{ rows \}.*/m, fragment("where not retired"))
     edit("main.ts", /resources: .*/, fragment("HOT_WALLET"))
@@ -46,12 +46,17 @@ it.live("addresses are added, retired and moved without losing a deposit", () =>
     yield* waitForDeposits("carol 60000000", "bob 75000000", "alice 400000000")
     assert.notMatch(first.log() + second.log(), /WARN|ERROR/)
 
+    assert.include(yield* run("npx blockwatcher status || true"), "former_recipient")
+    yield* run(pageBlocks(PAGE).command("--recipient"))
+    const credited = ["carol 60000000", "bob 75000000", "bob 2000000", "alice 400000000"]
+    yield* waitForDeposits(...credited)
+
     yield* chain.pay(ALICE, usdc(5))
     yield* second.stop
     yield* query("update deposit_addresses set retired = true where customer = 'alice'")
     yield* start
     yield* chain.mine(12)
-    yield* waitForDeposits("carol 60000000", "bob 75000000", "alice 400000000", "alice 5000000")
+    yield* waitForDeposits(...credited, "alice 5000000")
   }),
 )
 

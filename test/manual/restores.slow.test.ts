@@ -26,6 +26,8 @@ const STATUS = "npx blockwatcher status || true"
 const RECONCILE = `${pageBlocks("docs/guides/reconcile.md").command("--rows rows.csv").trim()} --grace 0`
 const RETIRE_BOB = printed(ADDRESSES, "typescript", "remove: [BOB]")
 
+const SEND_TO_BOB = pageBlocks(ADDRESSES).command("--recipient")
+
 const makeServiceThatRetires = Effect.gen(function* () {
   const service = yield* makeDepositService()
   yield* service.query(printed(ADDRESSES, "sql", "add column retired"))
@@ -33,9 +35,9 @@ const makeServiceThatRetires = Effect.gen(function* () {
   return service
 })
 
-it.live("a deposit that a reorg moves past its address's removal is reported, and can be credited by hand", () =>
+it.live("a deposit that a reorg moves past its address's removal is set aside, and can be sent", () =>
   Effect.gen(function* () {
-    const { chain, query, run, start, waitForDeposits, waitUntilRead } = yield* makeServiceThatRetires
+    const { chain, run, start, waitForDeposits, waitUntilRead } = yield* makeServiceThatRetires
     const service = yield* start
     yield* waitUntilRead(187)
     yield* chain.pay(BOB, usdc(75))
@@ -46,13 +48,12 @@ it.live("a deposit that a reorg moves past its address's removal is reported, an
     yield* chain.mineTo(217)
     yield* waitUntilRead(205)
 
-    const report = yield* run(RECONCILE, { exitCode: 1 })
-    assert.include(report, "do not list a retired address again")
-    const [, id] = /^ +missing (\w+)/m.exec(report)!
-    yield* query(`insert into deposits values ('${id}', 'bob', '${BOB}', '${USDC}', ${usdc(75)}, 205)`)
+    assert.include(yield* run(RECONCILE), "set aside")
+    yield* run(SEND_TO_BOB)
+    yield* waitForDeposits("bob 75000000")
     assert.include(yield* run(RECONCILE), "The ledger equals the chain.")
 
-    // A rewind neither repeats that credit, nor adds one for a payment that the operator has declined.
+    // A rewind credits it again, and does not send a payment that the operator has left alone.
     yield* chain.pay(BOB, usdc(2))
     yield* chain.mineTo(230)
     yield* waitUntilRead(218)
@@ -63,7 +64,7 @@ it.live("a deposit that a reorg moves past its address's removal is reported, an
   }),
 )
 
-it.live("a restore from before an address was retired credits its deposits once, and its late payment too", () =>
+it.live("a restore from before an address was retired keeps its deposits, and sets its late payment aside", () =>
   Effect.gen(function* () {
     const { chain, run, start, waitForDeposits } = yield* makeServiceThatRetires
     const lost = yield* start
@@ -80,18 +81,22 @@ it.live("a restore from before an address was retired credits its deposits once,
     yield* waitForDeposits("bob 25000000", "bob 75000000", "alice 400000000")
     yield* lost.kill
 
-    assert.include(yield* run(RECOVER), "Their late payments are credited now")
+    assert.include(yield* run(RECOVER), "Then remove all that you have retired")
     const restored = yield* start
-    yield* run(RELEASE)
-    const credited = ["bob 25000000", "bob 75000000", "bob 5000000", "alice 400000000"]
-    yield* waitForDeposits(...credited)
     yield* restored.runFragment(RETIRE_BOB)
-    assert.include(yield* run(RECONCILE), "The ledger equals the chain.")
-
-    yield* chain.pay(BOB, usdc(2))
+    yield* run(RELEASE)
     yield* chain.pay(ALICE, usdc(1))
     yield* chain.mine(12)
-    yield* waitForDeposits(...credited, "alice 1000000")
+    yield* waitForDeposits("bob 25000000", "alice 400000000", "alice 1000000")
+
+    const letters = (yield* run("npx blockwatcher dead-letters list")).split("\n")
+    assert.lengthOf(
+      letters.filter((line) => line.includes("list_change_unsure")),
+      2,
+    )
+    const [id] = letters.find((line) => line.includes("75000000"))!.split(" ")
+    yield* run(`npx blockwatcher dead-letters replay ${id}`)
+    yield* waitForDeposits("bob 25000000", "bob 75000000", "alice 400000000", "alice 1000000")
   }),
 )
 

@@ -9,8 +9,11 @@ import { continueExchange, replayByHand, resumeStreams, SINKS_WITH_DEAD_LETTERS,
 
 const release = "0.13.0"
 
-/** The deposits that 0.13.0 had not read yet. From 123 on, they depend on list changes whose head it did not know. */
-const UNREAD = ["112", "113", "114", "115", "117", "121", "122", "123", "124", "125", "129", "130"]
+/** The deposits that 0.13.0 would have credited by the times of their blocks. They now wait for the operator. */
+const SENT = ["123", "124", "129"]
+
+/** The deposits that 0.13.0 had not read yet, in the order of their delivery. */
+const UNREAD = ["112", "113", "114", "115", "117", "121", "122", "125", ...SENT, "130"]
 
 /** Those that are credited after the upgrade. */
 const DUE = ["110", "111", ...UNREAD]
@@ -41,7 +44,14 @@ const heldAfter = (items: ReadonlyArray<StreamItem>): Array<string> => {
   return held.map(({ amount }) => amount)
 }
 
-const withoutPosition = (item: StreamItem) => ({ ...item, position: null })
+const isSentByOperator = (item: StreamItem) => item.type === "match" && [...SENT, "128"].includes(item.amount)
+
+/** The items without their positions. What the operator has sent comes last, because 0.13.0 has delivered it by itself. */
+const inOrderOfRelease = (items: ReadonlyArray<StreamItem>) =>
+  [...items.filter((item) => !isSentByOperator(item)), ...items.filter(isSentByOperator)].map((item) => ({
+    ...item,
+    position: null,
+  }))
 
 for (const { name, engine, isRestored, open } of ORIGINS)
   describe(`the exchange of ${release}, from its ${name}`, { tags: [engine] }, () => {
@@ -53,14 +63,20 @@ for (const { name, engine, isRestored, open } of ORIGINS)
     const run = Effect.gen(function* () {
       const replays = isRestored ? { withRound: SINKS_WITH_DEAD_LETTERS } : { replaysOld: true }
       const origin = yield* open(release)
-      const { exchange, after } = yield* continueExchange({
+      const { exchange, setAside, after } = yield* continueExchange({
         ...origin,
         ...replays,
         isRestored,
         release,
         program: PROGRAM,
+        sends: [...SENT.map((amount) => `${amount} actions`), "128 treasury"],
       })
-      return { ...after, resumed: yield* resumeStreams(exchange, saved), replayed: yield* replayByHand(exchange) }
+      return {
+        ...after,
+        setAside,
+        resumed: yield* resumeStreams(exchange, saved),
+        replayed: yield* replayByHand(exchange),
+      }
     })
     let today: Effect.Success<typeof run>
 
@@ -69,6 +85,20 @@ for (const { name, engine, isRestored, open } of ORIGINS)
     })
 
     declareSharedChecks(recording, () => today, DUE)
+
+    it("sets aside only what depends on the changes during the outage, and nothing from the blocks that were read", () => {
+      const unsure = [
+        "123 actions",
+        "124 actions",
+        "124 treasury",
+        "126 actions",
+        "127 actions",
+        "128 actions",
+        "128 treasury",
+      ]
+      const expected = [...unsure.map((one) => `${one} list_change_unsure`), "129 actions former_sender"]
+      assert.sameMembers(today.setAside, expected)
+    })
 
     if (isRestored)
       it("keeps each dead match through a round of automatic replays, and resends only the retractions of the outage", () => {
@@ -110,8 +140,7 @@ for (const { name, engine, isRestored, open } of ORIGINS)
       for (const [i, items] of today.resumed[stream].entries()) {
         const all = [...saved[stream].slice(0, i + 1), ...items]
         assert.sameMembers(heldAfter(all), CANONICAL[stream], `after item ${i}`)
-        if (!isRestored)
-          assert.deepStrictEqual(all.map(withoutPosition), recording.streams![stream].map(withoutPosition))
+        if (!isRestored) assert.deepStrictEqual(inOrderOfRelease(all), inOrderOfRelease(recording.streams![stream]))
       }
     })
   })

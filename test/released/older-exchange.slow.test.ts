@@ -19,15 +19,20 @@ for (const { name, engine, isRestored, open } of ORIGINS)
     const recording = recordingOf(release, engine)
     const { before, after: released } = recording
     let today: Recording["after"]
+    let setAside: ReadonlyArray<string>
 
     beforeAll(async () => {
       const continued = Effect.flatMap(open(release), (origin) =>
         continueExchange({ ...origin, isRestored, release, program: PROGRAM, withRound: SINKS_WITH_DEAD_LETTERS }),
       )
-      today = (await continued.pipe(Effect.scoped, Effect.runPromise)).after
+      ;({ after: today, setAside } = await continued.pipe(Effect.scoped, Effect.runPromise))
     })
 
     declareSharedChecks(recording, () => today, DUE)
+
+    it("sets aside the waiting deposit that the release would have dropped", () => {
+      assert.deepStrictEqual(setAside, ["113 actions former_recipient"])
+    })
 
     it("keeps each dead match, and sends none of them in a round of automatic replays", () => {
       const dead = before.deadLetters.filter(({ kind }) => kind === "MATCH")

@@ -1,5 +1,5 @@
 import { Clock, Effect } from "effect"
-import { HEAD_POLL, HEAD_WAIT_MS } from "../../storage/operations/lists.ts"
+import { HEAD_POLL } from "../../storage/operations/lists.ts"
 import type { EngineParts } from "./apply.ts"
 
 /** How many of the newest entries of the lists' log are looked at. */
@@ -16,9 +16,9 @@ export const untilListHeadsFound = Effect.fnUntraced(
     const { seq, headsFound } = catalog.lists
     while (networks.length > 0) {
       const found = headsFound.next
-      const times = yield* storage.headlessSince(networks, seq - RECENT_ENTRIES, seq)
+      const deadlines = yield* storage.headDeadlines(networks, seq - RECENT_ENTRIES, seq)
       const now = yield* Clock.currentTimeMillis
-      if (times.every((since) => now - since >= HEAD_WAIT_MS)) return
+      if (deadlines.every((deadline) => now >= deadline)) return
       yield* Effect.timeoutOption(found, HEAD_POLL)
     }
   },

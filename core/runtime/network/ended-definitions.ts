@@ -10,7 +10,7 @@
  *
  * Invariant: progress is stored after the matches, so a crash repeats a step and skips nothing.
  */
-import { Effect, Latch, Result } from "effect"
+import { Clock, Effect, Latch, Result } from "effect"
 import { backoff } from "../../base/backoff.ts"
 import { pluginOfNetwork } from "../../definitions/catalog/network-plugin.ts"
 import { compileMonitor } from "../../definitions/compile/monitor.ts"
@@ -26,6 +26,7 @@ import { SourceUnavailable } from "../../plugin/contract/error.ts"
 import type { SourceBatch } from "../../plugin/contract/source.ts"
 import { Plugins } from "../../plugin/registry.ts"
 import { makeTrouble } from "../../plugin/trouble.ts"
+import { HEAD_WAIT_MS } from "../../storage/operations/lists.ts"
 import type { EndedDefinition } from "../../storage/operations/set-aside/ended-definitions.ts"
 import { paymentIdIn } from "../../storage/operations/set-aside/payments.ts"
 import { askHead, timeOfBlock, wasMinedBefore } from "./head-at-change.ts"
@@ -100,12 +101,15 @@ export const makeEndedReader = Effect.fnUntraced(function* (running: RunningSour
   const { network, owner, storage } = yield* OwnedNetwork
   const { catalog, condition } = yield* SupervisedNetwork
   const emitted = Latch.makeUnsafe(false)
+  const startedAt = yield* Clock.currentTimeMillis
+  let hasEmitted = false
 
   /** Finds the heads first, because the caller of the change waits for them. */
   const withHeads = Effect.gen(function* () {
     const all = yield* storage.endedDefinitions(network)
     const headless = all.filter(({ head }) => head === null)
-    const asked = headless.length === 0 ? -1 : yield* askHead(running)
+    const isReading = hasEmitted || (yield* Clock.currentTimeMillis) - startedAt >= HEAD_WAIT_MS
+    const asked = headless.length === 0 ? -1 : yield* askHead(running, isReading)
     for (const ended of headless) yield* storage.advanceEndedDefinition(owner, { ...ended, head: asked })
     if (headless.length > 0) catalog.lists.headsFound.notify()
     return all.map((ended) => ({ ...ended, head: ended.head ?? asked }))
@@ -151,7 +155,10 @@ export const makeEndedReader = Effect.fnUntraced(function* (running: RunningSour
 
   return {
     /** Call it after a batch is emitted. */
-    onEmitted: () => void emitted.openUnsafe(),
+    onEmitted: (): void => {
+      hasEmitted = true
+      emitted.openUnsafe()
+    },
     /** It never ends. */
     run,
   }

@@ -17,11 +17,15 @@ const withTimeout = Effect.timeoutOrElse({
   orElse: () => new SourceUnavailable({ reason: "no answer" }),
 })
 
-/** Asks for the newest primary, because the head in the network's status is as old as its last poll. */
-export const askHead = Effect.fnUntraced(function* ({ source, reports }: RunningSource) {
+/**
+ * Asks for the newest primary, because the head in the network's status is as old as its last poll.
+ * @param isReading whether the source has had its chance to report a head. A stream that has none ends where it was read.
+ */
+export const askHead = Effect.fnUntraced(function* ({ source, reports, pipeline }: RunningSource, isReading: boolean) {
   if (source.head === undefined) {
-    if (reports.head === -1) return yield* new SourceUnavailable({ reason: "the source has not told its head yet" })
-    return reports.head
+    if (reports.head !== -1) return reports.head
+    if (isReading) return pipeline.committed()!.primary
+    return yield* new SourceUnavailable({ reason: "the source has not told its head yet" })
   }
   // Behind a load balancer, this answer may come from a node that trails the last one.
   return Math.max(yield* currentPrimary(yield* source.head), reports.head)

@@ -88,8 +88,11 @@ export interface ListHeads {
   readonly maxHead: number
 }
 
-/** How long the caller of a change waits for its head. */
+/** How long the caller of a change of a list waits for its head. */
 export const HEAD_WAIT_MS = 5000
+
+/** The same for the edit of a payment monitor, which may be an emergency. A later head only sets more payments aside. */
+const EDIT_WAIT_MS = 1000
 
 /** How often to look for heads that another process has found. */
 export const HEAD_POLL = "50 millis"
@@ -109,10 +112,10 @@ export interface ListOperations {
   readonly closeListMarks: (owner: Owner, from: number, to: number) => Write<void>
   readonly putListHeads: (owner: Owner, heads: ReadonlyArray<ListHeads>) => Write<void>
   /**
-   * For each network that has an owner and is not paused or held: the time of the oldest of these entries, or of its ended
-   * definitions, whose head could still be found exactly.
+   * Until when a caller waits for the heads of these entries, and of ended definitions. Only networks count that have an
+   * owner and are reading, and of each only the oldest change.
    */
-  readonly headlessSince: (networks: ReadonlyArray<string>, after: number, upTo: number) => Read<ReadonlyArray<number>>
+  readonly headDeadlines: (networks: ReadonlyArray<string>, after: number, upTo: number) => Read<ReadonlyArray<number>>
   /** Moves `addsFrom` of the marks back. With `isComplete`, their `since` is cleared. */
   readonly lowerListMarks: (
     owner: Owner,
@@ -131,12 +134,13 @@ export const listSql = {
     WHERE m.network ${amongJson("$1")} AND m.seq > $2 AND m.seq <= $3 ORDER BY m.seq`,
   closeListMarks: sql`UPDATE list_marks SET is_open = 0 WHERE network = $1 AND seq BETWEEN $2 AND $3`,
   putListHeads: sql`UPDATE list_marks SET min_head = $3, max_head = $4 WHERE network = $1 AND seq = $2`,
-  headlessSince: sql`SELECT min(c.changed_at) FROM (
-      SELECT network, changed_at FROM list_marks
-        WHERE network ${amongJson("$1")} AND seq > $2 AND seq <= $3 AND changed_at IS NOT NULL AND min_head IS NULL
-      UNION ALL SELECT network, changed_at FROM ended_definitions WHERE network ${amongJson("$1")} AND head IS NULL) c
+  headDeadlines: sql`SELECT c.deadline FROM (
+      SELECT network, min(changed_at) + ${String(HEAD_WAIT_MS)} AS deadline FROM list_marks
+        WHERE network ${amongJson("$1")} AND seq > $2 AND seq <= $3 AND changed_at IS NOT NULL AND min_head IS NULL GROUP BY network
+      UNION ALL SELECT network, min(changed_at) + ${String(EDIT_WAIT_MS)} FROM ended_definitions
+        WHERE network ${amongJson("$1")} AND head IS NULL GROUP BY network) c
     ${JOIN} pipelines p ON p.network = c.network
-    WHERE p.paused = 0 AND p.is_held = 0 AND p.caught_up = 1 AND p.lease_until > 0 GROUP BY c.network`,
+    WHERE p.paused = 0 AND p.is_held = 0 AND p.caught_up = 1 AND p.lease_until > 0`,
   lowerListMark: sql`UPDATE list_marks SET adds_from = $3, since = CASE WHEN $4 = 0 THEN since END
     WHERE network = $1 AND seq = $2`,
 }
@@ -161,10 +165,10 @@ export const listOperations = ({ read, write }: Database): ListOperations => ({
     }
   }),
 
-  headlessSince: (networks, after, upTo) =>
-    read("headlessSince", function* () {
-      const rows = yield* all<readonly [unknown]>(listSql.headlessSince, JSON.stringify(networks), after, upTo)
-      return rows.map(([since]) => Number(since))
+  headDeadlines: (networks, after, upTo) =>
+    read("headDeadlines", function* () {
+      const rows = yield* all<readonly [unknown]>(listSql.headDeadlines, JSON.stringify(networks), after, upTo)
+      return rows.map(([deadline]) => Number(deadline))
     }),
 
   lowerListMarks: Effect.fnUntraced(function* (owner, marks) {

@@ -196,6 +196,29 @@ const refuseOnce = ({ receiver }: Exchange, amount: string, sinks: ReadonlyArray
   })
 }
 
+const SET_ASIDE = `{ deadLetters(network: "eth", first: 200) { edges { node { id sink reason payload } } } }`
+
+/**
+ * Decides on the payments that are set aside: it sends those that `sends` names, and discards the others. Returns each as its
+ * amount, its ledger and its code.
+ */
+const decideSetAside = Effect.fnUntraced(function* ({ ask }: Exchange, sends: ReadonlyArray<string>) {
+  const read = Effect.map(ask(SET_ASIDE), ({ deadLetters }) =>
+    (deadLetters.edges as Array<{ node: { id: string; sink: string; reason: string; payload: any } }>).flatMap(
+      ({ node: { id, sink, reason, payload } }) => {
+        const code = /^set aside: (\w+)/.exec(reason)?.[1]
+        if (code === undefined || (sink !== "actions" && sink !== "treasury")) return []
+        return { id, code, name: `${payload.event.payment.amount} ${sink}` }
+      },
+    ),
+  )
+  const found = yield* read
+  for (const { id, name } of found)
+    if (sends.includes(name)) yield* ask(`mutation { replayDeadLetter(id: "${id}") { delivered } }`)
+  for (const { id } of yield* read) yield* ask(`mutation { discardDeadLetter(id: "${id}") }`)
+  return found.map(({ name, code }) => `${name} ${code}`)
+})
+
 export const SINKS_WITH_DEAD_LETTERS = ["ledger", "flaky", "paused", "throttled"]
 
 /** The deposit that `ledger` has refused with 422, and the two retracted ones of each of `paused` and `throttled`. */
@@ -215,6 +238,8 @@ interface Continuation {
   readonly replaysOld?: boolean
   /** Set if a restore has put the database on hold. An upgrade must not. */
   readonly isRestored?: boolean
+  /** The payments to send if they are set aside, each as its amount and its ledger. */
+  readonly sends?: ReadonlyArray<string>
 }
 
 /** Continues from a recorded database, with a bank and receivers that accept everything. The release runs this too. */
@@ -238,6 +263,9 @@ export const continueExchange = Effect.fnUntraced(function* (options: Continuati
   const oldLetters = new Set(resent.deadLetters.map(({ id }) => id))
   refuseOnce(exchange, lastAmount, withRound)
   // The action waits for 8 confirmations, and the network for 6.
+  node.setChain(finalChain(lastDeposit + 5))
+  yield* until("all blocks before the last deposit are read", ({ block }) => block === lastDeposit - 1)
+  const setAside = yield* decideSetAside(exchange, options.sends ?? [])
   node.setChain(finalChain(lastDeposit + 8))
   yield* until("all blocks are read", ({ block }) => block === lastDeposit + 2)
 
@@ -257,7 +285,7 @@ export const continueExchange = Effect.fnUntraced(function* (options: Continuati
       (!replaysOld || deadLetters.length <= NEVER_REPLAYED) &&
       deadLetters.every(({ id }) => oldLetters.has(id)),
   )
-  return { exchange, after: { beforeResolving, entries, keys, sent, deadLetters } }
+  return { exchange, setAside, after: { beforeResolving, entries, keys, sent, deadLetters } }
 })
 
 /** Reads each Stream from its beginning to the last deposit of the exchange of 0.13.0. */

@@ -38,6 +38,7 @@ export const makeHeadFinder = Effect.fnUntraced(function* (
   const { catalog } = yield* SupervisedNetwork
   const lock = Semaphore.makeUnsafe(1)
   let emitted = resume.primary
+  let isReading = false
   let hasCaughtUp = false
   /** The changes whose highest head the network has not passed, so that step 3 is still due. */
   const unproven = new Map(marks.headsFrom(emitted).map((heads) => [heads.seq, heads]))
@@ -53,7 +54,7 @@ export const makeHeadFinder = Effect.fnUntraced(function* (
   const findHeads = Effect.gen(function* () {
     const changes = [...marks.headless.values()]
     if (changes.length === 0) return
-    const head = yield* askHead(running)
+    const head = yield* askHead(running, isReading)
     // Callers stop waiting when the oldest change has waited in vain.
     const waitingSince = changes.find(({ isLate }) => !isLate)?.changedAt ?? 0
     const isInTime = (yield* Clock.currentTimeMillis) - waitingSince < HEAD_WAIT_MS
@@ -102,6 +103,7 @@ export const makeHeadFinder = Effect.fnUntraced(function* (
   return {
     /** Call it before a batch is emitted. */
     beforeEmit: Effect.fnUntraced(function* (upTo: Cursor) {
+      isReading = true
       if (marks.headless.size + unproven.size > 0) yield* findBefore(upTo)
       else emitted = Math.max(emitted, upTo.primary)
       yield* noteReadUpTo(lastWhole(upTo))
