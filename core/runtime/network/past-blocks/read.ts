@@ -3,10 +3,10 @@ import { withAnswers } from "../../../flow/pipeline/answers.ts"
 import type { PrimaryRange } from "../../../model/ranges.ts"
 import { SourceUnavailable } from "../../../plugin/contract/error.ts"
 import type { Anchor, InterestSet, Source, SourceBatch } from "../../../plugin/contract/source.ts"
+import { StoredFork } from "../../../plugin/fork-proof.ts"
 import { checked } from "../../../plugin/guard/shape.ts"
 import { maybeIdentifier } from "../../../plugin/guard/source-shapes.ts"
 import type { RunningSource } from "../network-condition.ts"
-import { StoredFork } from "./fork-proof.ts"
 
 /** The hash of each primary in which a batch has events. A primary is left out if the batch does not tell its hash. */
 export const eventAnchorsOf = ({ events, resume, hashOf }: SourceBatch): ReadonlyArray<Anchor> => {

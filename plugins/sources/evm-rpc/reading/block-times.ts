@@ -12,7 +12,7 @@ export const blockTimeOf = ({ number, hash, timestamp }: Header): BlockTime => (
 })
 
 /** Reads the header of a block on the fork that ends in `end`. Both blocks come in one request, from one node. */
-const headerBefore = (chain: Chain, number: number, end: Anchor) =>
+export const headerBefore = (chain: Chain, number: number, end: Anchor) =>
   chain.nodes.use(
     Effect.fnUntraced(function* (node) {
       const [header, last] = (yield* chain.headersOn(node, [number, end.primary])).headers

@@ -5,7 +5,7 @@ import { sizeOf } from "../../../../model/ranges.ts"
 import { OwnedNetwork } from "../../../../flow/ownership/owned-network.ts"
 import { SourceUnavailable } from "../../../../plugin/contract/error.ts"
 import type { Anchor, Source } from "../../../../plugin/contract/source.ts"
-import { StoredFork } from "../../past-blocks/fork-proof.ts"
+import { StoredFork } from "../../../../plugin/fork-proof.ts"
 import { SupervisedNetwork } from "../../supervised-network.ts"
 import type { Stepper } from "./stepper.ts"
 

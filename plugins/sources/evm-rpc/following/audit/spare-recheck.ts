@@ -1,18 +1,19 @@
 /* Reads blocks that the network has skipped: in ranges, at a slow pace, and only as far as the nodes serve them. */
 import { Clock, Effect, Option, Stream } from "effect"
+import { StoredFork } from "../../../../../core/plugin/fork-proof.ts"
 import type { RecheckedPiece, RecheckRequest, SourceError } from "../../../../../core/plugin/index.ts"
 import { startOf } from "../../../../../core/plugin/index.ts"
 import { type Meter, sparingly } from "../../../../shared/json-rpc/index.ts"
 import { type Config, NEAR_BLOCKS, nearBlocks } from "../../config.ts"
 import { deepBatch, nearBatch } from "../../reading/batches.ts"
 import { chainChanged } from "../../reading/block-reads.ts"
+import { headerBefore } from "../../reading/block-times.ts"
 import type { Chain, Reading } from "../../reading/chain.ts"
 import type { Range } from "../../reading/range-reads.ts"
 import { Factories } from "../../routing/factories.ts"
 import { Routing } from "../../routing/routing.ts"
 import { isTransient, RpcFailure, unavailable } from "../../rpc/errors.ts"
 import type { Selector } from "../../selectors/selector.ts"
-import { Fork } from "../../sampling/fork.ts"
 import type { Header } from "../../wire/header.ts"
 import { fingerprint } from "../../wire/log-identity.ts"
 import { withAudit, withRetries } from "./recheck.ts"
@@ -78,20 +79,22 @@ export const spareRecheck = (
     return Stream.make({ to: request.to, batch: null, problem: null, pending })
   const isAudited = config.audit === "receipts"
   const pace = new Pace()
+  const fork = new StoredFork(request.anchors)
   /**
    * The first block that is read with its header. The last blocks of a gap are, because a node may not have their logs
    * yet.
    */
   const nearFrom = request.to - NEAR_BLOCKS + 1
 
-  /** Fails unless the next block that the network has recorded descends from `end`. */
-  const verify = Effect.fnUntraced(function* (end: Header) {
-    const anchor = request.anchors.findLast(({ primary }) => primary >= end.number)
-    if (anchor === undefined) return
-    const [header] = yield* new Fork(chain, [end]).headers([anchor.primary])
-    if (header!.hash !== anchor.hash)
-      yield* chainChanged(`block ${anchor.primary} is not the one that the network read`)
-  })
+  /** Fails unless the next block that the network has recorded descends from this one. */
+  const verify = ({ number, hash }: Header) =>
+    fork
+      .prove([{ primary: number, hash }], (primary, next) => headerBefore(chain, primary, next))
+      .pipe(
+        Effect.catchTag("OtherFork", ({ primary }) =>
+          chainChanged(`block ${primary} is not the one that the network read`),
+        ),
+      )
 
   const readBlocks = Effect.fnUntraced(function* ({ from, to }: Range, problems: Map<number, string>) {
     const routing = chain.unserved.partOf(routingNow())

@@ -11,7 +11,7 @@
  * is compared with the stored hash. For block 150, the source is asked for its hash on the fork of the stored block 200.
  */
 import { Data, Effect } from "effect"
-import type { Anchor, Source } from "../../../plugin/contract/source.ts"
+import type { Anchor } from "./contract/source.ts"
 
 /** A block that was read again is not the one that the network has read. */
 export class OtherFork extends Data.TaggedError("OtherFork")<{ readonly primary: number }> {}
@@ -30,14 +30,14 @@ export class StoredFork {
   }
 
   /**
-   * Fails with `OtherFork` unless the blocks, which one scan has returned, are on this fork. It fails with the source's
-   * error if no node can tell. Without `blockAt`, it only compares with the stored hashes. Blocks after the last of those
+   * Fails with `OtherFork` unless the blocks, which one scan has returned, are on this fork. It fails with the error of
+   * `blockAt` if no node can tell. Without `blockAt`, it only compares with the stored hashes. Blocks after the last of those
    * pass, because the network has nothing there to contradict them.
    */
-  readonly prove = Effect.fnUntraced(function* (
+  readonly prove = Effect.fnUntraced(function* <E = never>(
     this: StoredFork,
     blocks: ReadonlyArray<Anchor>,
-    blockAt: Source<unknown>["blockAt"],
+    blockAt: ((primary: number, end: Anchor) => Effect.Effect<{ readonly hash: string }, E>) | undefined,
   ) {
     const sorted = blocks.toSorted(byPrimary)
     const changed = sorted.find(({ primary, hash }) => (this.#hashes.get(primary) ?? hash) !== hash)
