@@ -1,4 +1,5 @@
 import { Effect, Option, Result, Stream } from "effect"
+import { StoredFork } from "../../../core/plugin/fork-proof.ts"
 import type { Anchor, InterestSet, RecheckedPiece, RecheckRequest } from "../../../core/plugin/index.ts"
 import type { LateBatch, SourceBatch, SourceError, SourceRecord } from "../../../core/plugin/index.ts"
 import { endOf, SourceUnavailable, startOf } from "../../../core/plugin/index.ts"
@@ -87,13 +88,17 @@ export const recheckBlocks = <Selector>(
   request: RecheckRequest<Selector>,
   fingerprint?: LateBatch["fingerprint"],
 ): Stream.Stream<RecheckedPiece, SourceError> => {
-  const emitted = new Map(request.anchors.map(({ primary, hash }) => [primary, hash]))
+  const fork = new StoredFork(request.anchors)
+  const provenPieceOf = (block: ReadBlock) =>
+    Effect.match(fork.prove([anchorOf(block)], undefined), {
+      onSuccess: () => pieceOf(block),
+      onFailure: ({ primary: to }): RecheckedPiece => {
+        const problem = `not read: block ${to} is not the one that the network read; run the recheck again after the reorg`
+        return { to, batch: null, problem }
+      },
+    })
   const pieceOf = (block: ReadBlock): RecheckedPiece => {
-    const { primary: to, hash, events, skipped = [] } = block
-    if ((emitted.get(to) ?? hash) !== hash) {
-      const problem = `not read: block ${to} is not the one that the network read; run the recheck again after the reorg`
-      return { to, batch: null, problem }
-    }
+    const { primary: to, events, skipped = [] } = block
     const batch = {
       events,
       resume: [anchorOf(block)],
@@ -107,7 +112,7 @@ export const recheckBlocks = <Selector>(
     to: number,
   ): Effect.fn.Return<ReadonlyArray<RecheckedPiece>, SourceError> {
     const read = yield* Effect.result(readFirst(chain, { ...request, from, to }))
-    if (Result.isSuccess(read)) return read.success.map(pieceOf)
+    if (Result.isSuccess(read)) return yield* Effect.forEach(read.success, provenPieceOf)
     if (read.failure._tag === "SourceRefused" || chain.isStream) return yield* read.failure
     if (from < to) return yield* readPieces(from, from)
     yield* chain.head

@@ -1,15 +1,11 @@
 import { Effect, Option, Result, Stream } from "effect"
-import type {
-  Anchor,
-  RecheckedPiece,
-  RecheckRequest,
-  SourceError,
-  SourceEvent,
-} from "../../../../../core/plugin/index.ts"
+import { StoredFork } from "../../../../../core/plugin/fork-proof.ts"
+import type { RecheckedPiece, RecheckRequest, SourceError, SourceEvent } from "../../../../../core/plugin/index.ts"
 import { startOf, unreadOf } from "../../../../../core/plugin/index.ts"
 import { retryRpc } from "../../../../shared/json-rpc/index.ts"
 import { nearBatch } from "../../reading/batches.ts"
 import { blockNumbers } from "../../reading/block-reads.ts"
+import { headerBefore } from "../../reading/block-times.ts"
 import type { Chain, Reading } from "../../reading/chain.ts"
 import { logsOfReceipts } from "../../reading/logs/from-receipts.ts"
 import { doubtRefusals } from "../../reading/traces/refused-methods.ts"
@@ -81,24 +77,19 @@ const withoutUnread = (events: ReadonlyArray<SourceEvent>, { details }: Routing,
     return unread === undefined
   })
 
-/**
- * Reads the headers `from` to `to`, and fails unless they are on the fork that the network read. Few hashes of a range
- * are recorded, so the next recorded block after it is compared too.
- */
-const verifiedHeaders = Effect.fnUntraced(function* (
-  chain: Chain,
-  anchors: ReadonlyArray<Anchor>,
-  from: number,
-  to: number,
-) {
+/** Reads the headers `from` to `to`, and fails unless they are on the fork that the network read. */
+const verifiedHeaders = Effect.fnUntraced(function* (chain: Chain, fork: StoredFork, from: number, to: number) {
   const headers = yield* chain.headers(from, to)
-  const next = anchors.findLast(({ primary }) => primary >= to)?.primary ?? to
-  const later = next === to ? [] : yield* chain.headers(next, next)
-  const hashes = new Map([...headers, ...later].map(({ number, hash }) => [number, hash]))
-  const other = anchors.find(({ primary, hash }) => (hashes.get(primary) ?? hash) !== hash)
-  if (other === undefined) return headers
-  const reason = `block ${other.primary} is not the one that the network read; run the recheck again after the reorg`
-  return yield* new RpcFailure({ kind: "missing", reason })
+  const blocks = headers.map(({ number, hash }) => ({ primary: number, hash }))
+  yield* fork
+    .prove(blocks, (primary, next) => headerBefore(chain, primary, next))
+    .pipe(
+      Effect.catchTag("OtherFork", ({ primary }) => {
+        const reason = `block ${primary} is not the one that the network read; run the recheck again after the reorg`
+        return new RpcFailure({ kind: "missing", reason })
+      }),
+    )
+  return headers
 })
 
 /** Reads emitted blocks again, each by its hash and with its receipts. Fails only if no node answers. */
@@ -109,9 +100,10 @@ export const recheckChain = (
   doubtRefusals(chain.nodes)
   let { records } = request
   const sampler = new Sampler(chain)
+  const fork = new StoredFork(request.anchors)
 
   const read = Effect.fnUntraced(function* (from: number, to: number) {
-    const headers = yield* verifiedHeaders(chain, request.anchors, from, to)
+    const headers = yield* verifiedHeaders(chain, fork, from, to)
     const problems = new Map<number, string>()
     // Built for each attempt: a contract that a failed attempt discovered must be new to the next one too.
     const routing = chain.unserved.partOf(Routing.of(request.interests, new Factories(records)))
