@@ -1,31 +1,30 @@
 import { assert, describe, it } from "@effect/vitest"
-import { Clock, Duration, Effect } from "effect"
+import { Effect } from "effect"
 import { endOf } from "../../../../../core/index.ts"
 import { SimulatedChain } from "../../../../../server/devnet/simulated/chain.ts"
-import { TRANSFER } from "../../../../../server/devnet/simulated/transfer.ts"
 import { freePort } from "../../../../support/free-port.ts"
 import { waitForCheckpoint, waitForNetwork } from "../../../../support/network.ts"
 import { waitFor, waitUntil } from "../../../../support/wait.ts"
 import { onNewPostgres } from "../../../storage/backup/databases.ts"
-import { addresses, ALICE, BOB, CAROL, DAI, depositsTo, listFile, makeExchange, USDC, WALLET } from "./exchange.ts"
+import {
+  addresses,
+  ALICE,
+  BOB,
+  CAROL,
+  DAI,
+  depositsTo,
+  listFile,
+  makeExchange,
+  type Server,
+  timedChain,
+  transfersTo,
+  USDC,
+  WALLET,
+} from "./exchange.ts"
 
-type Server = Effect.Success<ReturnType<Effect.Success<ReturnType<typeof makeExchange>>["launch"]>>
+const LATE = ["customers 7 former_recipient"]
 
-const transfersTo = (list: string, keys: object = {}) => ({
-  id: "customers",
-  network: "eth",
-  sinks: ["ledgers"],
-  selector: {
-    kind: "event",
-    address: addresses(USDC),
-    event: TRANSFER,
-    args: { to: { list } },
-    include: ["payment"],
-    ...keys,
-  },
-})
-
-describe("a removed deposit address keeps its waiting deposit, and gets no later one,", () => {
+describe("a removed deposit address keeps its waiting deposit, and a later one is set aside,", () => {
   const routes: Record<string, (server: Server) => Effect.Effect<unknown, unknown>> = {
     changeList: ({ remove }) => remove("customers", BOB),
     putList: ({ putList }) => putList({ id: "customers", values: addresses(ALICE) }),
@@ -39,7 +38,7 @@ describe("a removed deposit address keeps its waiting deposit, and gets no later
       pay(BOB, 100)
       yield* routes[route]!(server)
       pay(BOB, 7)
-      assert.deepStrictEqual(yield* server.settled, { customers: 100 })
+      assert.deepStrictEqual(yield* server.settled, { customers: 100, setAside: LATE })
     }),
   )
 
@@ -50,7 +49,7 @@ describe("a removed deposit address keeps its waiting deposit, and gets no later
       pay(BOB, 100)
       const server = yield* start({ lists: { customers: [ALICE] } })
       pay(BOB, 7)
-      assert.deepStrictEqual(yield* server.settled, { customers: 100 })
+      assert.deepStrictEqual(yield* server.settled, { customers: 100, setAside: LATE })
     }),
   )
 
@@ -62,7 +61,7 @@ describe("a removed deposit address keeps its waiting deposit, and gets no later
       pay(BOB, 100)
       yield* server.remove("customers", BOB)
       pay(BOB, 7)
-      assert.deepStrictEqual(yield* server.settled, { customers: 100 })
+      assert.deepStrictEqual(yield* server.settled, { customers: 100, setAside: LATE })
     }),
   )
 
@@ -75,17 +74,17 @@ describe("a removed deposit address keeps its waiting deposit, and gets no later
       yield* first.stop
       pay(BOB, 7)
       const server = yield* start()
-      assert.deepStrictEqual(yield* server.settled, { customers: 100 })
+      assert.deepStrictEqual(yield* server.settled, { customers: 100, setAside: LATE })
       yield* server.pauseNetwork("eth")
       yield* server.rewindNetwork("eth", endOf(5))
       yield* server.resumeNetwork("eth")
-      assert.deepStrictEqual(yield* server.settled, { customers: 100 })
+      assert.deepStrictEqual(yield* server.settled, { customers: 100, setAside: LATE })
       pay(CAROL, 1)
       yield* server.settled
       yield* server.add("customers", CAROL)
       yield* server.backfillMonitor("customers", { from: 1, sinks: ["ledgers"] })
       yield* waitUntil("the backfill reaches Carol", () => balances()["customers"] !== 100)
-      assert.deepStrictEqual(yield* server.settled, { customers: 101 })
+      assert.deepStrictEqual(yield* server.settled, { customers: 101, setAside: LATE })
     }),
   )
 })
@@ -107,22 +106,13 @@ describe("in a cluster", { tags: ["PostgreSQL"] }, () => {
       pay(ALICE, 1000)
       yield* owner.remove("customers", ALICE)
       pay(ALICE, 7)
-      assert.deepStrictEqual(yield* owner.settled, { customers: 1100 })
+      assert.deepStrictEqual(yield* owner.settled, { customers: 1100, setAside: [...LATE, ...LATE] })
     }),
   )
 })
 
-describe("on a network that is not reading, the time of a change decides:", () => {
-  /** Its blocks are from an hour ago by default, until `mineLater` is called. */
-  const timedChain = (ageInSeconds = 3600) => {
-    let time = Math.floor(Date.now() / 1000) - ageInSeconds
-    const chain = new SimulatedChain({ timestampOf: () => time }).mine(10)
-    return { chain, mineLater: () => void (time = Math.ceil(Date.now() / 1000) + 1) }
-  }
-  const untilClockReaches = ({ head }: SimulatedChain) =>
-    waitUntil("the clock reaches the head's time", () => Date.now() >= head.timestamp * 1000)
-
-  it.live("if it is paused", () =>
+describe("the payments in the blocks in doubt at a removal are set aside", () => {
+  it.live("if the network is paused", () =>
     Effect.gen(function* () {
       const { chain, mineLater } = timedChain()
       const { start, pay } = yield* makeExchange({ chain })
@@ -135,9 +125,14 @@ describe("on a network that is not reading, the time of a change decides:", () =
       yield* server.remove("customers", CAROL)
       mineLater()
       pay(BOB, 7)
-      yield* untilClockReaches(chain)
       yield* server.resumeNetwork("eth")
-      assert.deepStrictEqual(yield* server.settled, { customers: 100 })
+      assert.deepStrictEqual(yield* server.settled, {
+        setAside: [
+          "customers 100 list_change_unsure",
+          "customers 5000 list_change_unsure",
+          "customers 7 list_change_unsure",
+        ],
+      })
     }),
   )
 
@@ -151,9 +146,10 @@ describe("on a network that is not reading, the time of a change decides:", () =
       yield* server.remove("customers", BOB)
       mineLater()
       pay(BOB, 7)
-      yield* untilClockReaches(chain)
       node.fault = () => undefined
-      assert.deepStrictEqual(yield* server.settled, { customers: 100 })
+      assert.deepStrictEqual(yield* server.settled, {
+        setAside: ["customers 100 list_change_unsure", "customers 7 list_change_unsure"],
+      })
     }),
   )
 
@@ -168,11 +164,12 @@ describe("on a network that is not reading, the time of a change decides:", () =
       yield* server.remove("customers", BOB)
       node.fault = () => undefined
       yield* waitForCheckpoint(server.runtime, "eth", node.chain.head.number)
-      mineLater()
-      pay(BOB, 7)
-      yield* untilClockReaches(chain)
       node.chain = chain
-      assert.deepStrictEqual(yield* server.settled, { customers: 100 })
+      mineLater()
+      chain.mine(1)
+      yield* server.caughtUp
+      pay(BOB, 7)
+      assert.deepStrictEqual(yield* server.settled, { setAside: ["customers 100 list_change_unsure", ...LATE] })
     }),
   )
 
@@ -189,11 +186,12 @@ describe("on a network that is not reading, the time of a change decides:", () =
       yield* waitForNetwork(server.runtime, "the silence is noticed", ({ error }) => error !== null, "eth")
       pay(BOB, 100)
       yield* server.remove("customers", BOB)
-      laterTime = Math.ceil(Date.now() / 1000) + 1
-      pay(BOB, 7)
-      yield* untilClockReaches(chain)
       node.chain = chain
-      assert.deepStrictEqual(yield* server.settled, { customers: 100 })
+      laterTime = Math.ceil(Date.now() / 1000) + 1
+      chain.mine(1)
+      yield* server.caughtUp
+      pay(BOB, 7)
+      assert.deepStrictEqual(yield* server.settled, { setAside: ["customers 100 list_change_unsure", ...LATE] })
     }),
   )
 
@@ -206,11 +204,12 @@ describe("on a network that is not reading, the time of a change decides:", () =
       pay(BOB, 100)
       yield* waitForCheckpoint(server.runtime, "eth", node.chain.head.number)
       yield* server.remove("customers", BOB)
-      mineLater()
-      pay(BOB, 7)
-      yield* untilClockReaches(chain)
       node.chain = chain
-      assert.deepStrictEqual(yield* server.settled, { customers: 100 })
+      mineLater()
+      chain.mine(1)
+      yield* server.caughtUp
+      pay(BOB, 7)
+      assert.deepStrictEqual(yield* server.settled, { setAside: ["customers 100 list_change_unsure", ...LATE] })
     }),
   )
 
@@ -226,36 +225,27 @@ describe("on a network that is not reading, the time of a change decides:", () =
         method === "eth_getBlockByNumber" && block !== "latest" ? { result: null } : undefined
       yield* server.remove("customers", BOB)
       node.fault = () => undefined
-      mineLater()
-      pay(BOB, 7)
-      yield* untilClockReaches(chain)
       node.chain = chain
-      assert.deepStrictEqual(yield* server.settled, { customers: 100 })
+      mineLater()
+      chain.mine(1)
+      yield* server.caughtUp
+      pay(BOB, 7)
+      assert.deepStrictEqual(yield* server.settled, { setAside: ["customers 100 list_change_unsure", ...LATE] })
     }),
   )
 
-  it.live("but no longer once its node is back, however long the head was asked for in vain", () =>
+  it.live("but no longer once its node has caught up", () =>
     Effect.gen(function* () {
       const { chain, mineLater } = timedChain()
       const { start, pay } = yield* makeExchange({ chain, confirmations: 0 })
-      const live = yield* Clock.Clock
-      let isBehind = true
-      // All shorter pauses are hurried, so that the network soon reaches its longest one.
-      const sleep = (duration: Duration.Duration) => {
-        const ms = Duration.toMillis(duration)
-        return live.sleep(isBehind && ms >= 200 && ms < 10_000 ? Duration.millis(ms / 3) : duration)
-      }
-      const clock = Object.create(live, { sleep: { value: sleep } })
-      const server = yield* Effect.provideService(start(), Clock.Clock, clock)
+      const server = yield* start()
       yield* server.add("customers", CAROL)
-      isBehind = false
       mineLater()
       pay(BOB, 100)
-      yield* untilClockReaches(chain)
       yield* server.caughtUp
       yield* server.remove("customers", BOB)
       pay(BOB, 7)
-      assert.deepStrictEqual(yield* server.settled, { customers: 100 })
+      assert.deepStrictEqual(yield* server.settled, { customers: 100, setAside: LATE })
     }),
   )
 
@@ -267,14 +257,13 @@ describe("on a network that is not reading, the time of a change decides:", () =
       pay(CAROL, 5000)
       mineLater()
       chain.mine(1)
-      yield* untilClockReaches(chain)
       const server = yield* start({ lists: { customers: [ALICE, BOB, CAROL] } })
       yield* server.remove("customers", CAROL)
-      assert.deepStrictEqual(yield* server.settled, {})
+      assert.deepStrictEqual(yield* server.settled, { setAside: ["customers 5000 list_change_unsure"] })
     }),
   )
 
-  it.live("if the chain's times are made up, the value counts too long", () =>
+  it.live("if the network is paused, and the chain's times are made up", () =>
     Effect.gen(function* () {
       const { start, pay } = yield* makeExchange()
       const server = yield* start()
@@ -283,25 +272,25 @@ describe("on a network that is not reading, the time of a change decides:", () =
       pay(CAROL, 100)
       yield* server.remove("customers", CAROL)
       yield* server.resumeNetwork("eth")
-      assert.deepStrictEqual(yield* server.settled, { customers: 100 })
+      assert.deepStrictEqual(yield* server.settled, { setAside: ["customers 100 list_change_unsure"] })
     }),
   )
 })
 
 describe("unread blocks", () => {
-  it.live("credit no transfer of an own wallet that is retired, but its later ones", () =>
+  it.live("credit no transfer of an own wallet that is retired, and set its later ones aside", () =>
     Effect.gen(function* () {
       const { start, pay } = yield* makeExchange()
       const server = yield* start()
       const block = pay(ALICE, 5000, { from: WALLET })
       yield* server.remove("own", WALLET)
       pay(ALICE, 7, { from: WALLET })
-      assert.deepStrictEqual(yield* server.settled, { customers: 7 })
+      assert.deepStrictEqual(yield* server.settled, { setAside: ["customers 7 former_sender"] })
       assert.deepInclude((yield* server.explain("customers", { block }))[0], { verdict: "PREDICATE_FALSE" })
     }),
   )
 
-  it.live("give nothing earlier to an address that is added by mistake and removed at once", () =>
+  it.live("set aside what came earlier to an address that is added by mistake and removed at once", () =>
     Effect.gen(function* () {
       const { start, pay } = yield* makeExchange()
       const server = yield* start()
@@ -309,7 +298,7 @@ describe("unread blocks", () => {
       yield* server.add("customers", CAROL)
       pay(CAROL, 7)
       yield* server.remove("customers", CAROL)
-      assert.deepStrictEqual(yield* server.settled, { customers: 7 })
+      assert.deepStrictEqual(yield* server.settled, { customers: 7, setAside: ["customers 5000 list_change_unsure"] })
     }),
   )
 
@@ -395,7 +384,7 @@ describe("a removal applies at once", () => {
       yield* waitForNetwork(server.runtime, "the head is known", ({ head }) => head !== null, "eth")
       yield* server.remove("customers", BOB)
       node.fault = () => undefined
-      assert.deepStrictEqual(yield* server.settled, { customers: 7 })
+      assert.deepStrictEqual(yield* server.settled, { customers: 7, setAside: ["customers 100 list_change_unsure"] })
     }),
   )
 
@@ -409,7 +398,8 @@ describe("a removal applies at once", () => {
       pay(ALICE, 7)
       yield* server.remove("tokens", DAI)
       yield* server.putMonitor(depositsTo("customers"))
-      const expected = { customers: 7, "by-list": 7 }
+      const setAside = ["by-list 5000 no_longer_selected", "customers 5000 no_longer_selected"]
+      const expected = { customers: 7, "by-list": 7, setAside }
       assert.deepStrictEqual(yield* server.settled, expected)
       yield* server.rewindNetwork("eth", endOf(5))
       assert.deepStrictEqual(yield* server.settled, expected)

@@ -4,9 +4,11 @@ import { SimulatedChain } from "../../../../../server/devnet/simulated/chain.ts"
 import { transfer } from "../../../../../server/devnet/simulated/transfer.ts"
 import { freePort } from "../../../../support/free-port.ts"
 import { onNewPostgres } from "../../../storage/backup/databases.ts"
-import { addresses, ALICE, BOB, depositsTo, listFile, makeExchange, STRANGER, USDC } from "./exchange.ts"
+import { addresses, ALICE, BOB, depositsTo, listFile, makeExchange, STRANGER, timedChain, USDC } from "./exchange.ts"
 
 const monitors = [depositsTo("customers"), { ...depositsTo("company"), network: "second" }]
+
+const IN_DOUBT = ["company 100 list_change_unsure", "customers 100 list_change_unsure"]
 
 const ORDERS = ["removal first", "addition first"] as const
 
@@ -16,7 +18,7 @@ const inBothOrders = (...pairs: ReadonlyArray<readonly [number, number]>) =>
 
 describe("an address that moves between ledgers on two networks of one chain", () => {
   it.live.each(inBothOrders([3, 3], [0, 5], [5, 0]))(
-    "is divided by two calls: $order, with $first and $second confirmations",
+    "has its unread payments set aside by two calls: $order, with $first and $second confirmations",
     ({ order, first, second }) =>
       Effect.gen(function* () {
         const { start, pay } = yield* makeExchange({
@@ -30,72 +32,105 @@ describe("an address that moves between ledgers on two networks of one chain", (
         yield* server.caughtUp
         yield* Effect.all(order === "addition first" ? calls.toReversed() : calls)
         pay(BOB, 1)
-        assert.deepStrictEqual(yield* server.settled, { customers: 100, company: 1 })
+        const ofFirst = first === 0 ? { customers: 100 } : { setAside: second === 0 ? IN_DOUBT.slice(1) : IN_DOUBT }
+        assert.deepStrictEqual(yield* server.settled, { ...ofFirst, company: 1 })
       }),
   )
 
-  it.live.each(inBothOrders([1, 0], [0, 1]))(
-    "is credited once if the nodes disagree on the head: $order, with lags of $first and $second blocks",
-    ({ order, first, second }) =>
+  it.live.each([
+    ...inBothOrders([1, 0], [0, 1]).map((lags) => ({ ...lags, age: 12 })),
+    { order: "removal first", first: 1, second: 0, age: 0 },
+    { order: "removal first", first: 0, second: 1, age: 0 },
+  ])(
+    "is credited to neither if the nodes disagree on a block that is $age s old: $order, with lags of $first and $second",
+    ({ order, first, second, age }) =>
       Effect.gen(function* () {
-        const { start, pay, chain, node, secondNode } = yield* makeExchange({ monitors, second: {} })
+        const { chain, mineLater } = timedChain(age)
+        const { start, pay, node, secondNode } = yield* makeExchange({ monitors, chain, second: {} })
         const server = yield* start()
         const calls = [server.remove("customers", BOB), server.add("company", BOB)]
         if (first > 0) node.chain = chain.fork()
         if (second > 0) secondNode!.chain = chain.fork()
         pay(BOB, 100)
         yield* Effect.all(order === "addition first" ? calls.toReversed() : calls)
+        mineLater()
         node.chain = secondNode!.chain = chain
-        assert.deepStrictEqual(Object.values(yield* server.settled), [100])
+        assert.deepStrictEqual(yield* server.settled, { setAside: IN_DOUBT })
       }),
   )
 
-  it.live.each(["eth", "second"])("is divided while %s is paused", (paused) =>
+  it.live.each(["eth", "second"])("has its unread payments set aside while %s is paused", (paused) =>
     Effect.gen(function* () {
       const { start, pay } = yield* makeExchange({ monitors, second: {} })
       const server = yield* start()
       yield* server.pauseNetwork(paused)
       pay(BOB, 100)
       yield* Effect.all([server.remove("customers", BOB), server.add("company", BOB)])
-      pay(BOB, 1)
       yield* server.resumeNetwork(paused)
-      assert.deepStrictEqual(yield* server.settled, { customers: 100, company: 1 })
+      yield* server.settled
+      pay(BOB, 1)
+      assert.deepStrictEqual(yield* server.settled, { company: 1, setAside: IN_DOUBT })
     }),
   )
 
-  it.live("is divided while the old ledger's node is down", () =>
+  it.live("has its unread payments set aside while the old ledger's node is down", () =>
     Effect.gen(function* () {
       const { start, pay, node } = yield* makeExchange({ monitors, second: {} })
       const server = yield* start()
       node.fault = () => ({ error: { code: -32603, message: "down" } })
       pay(BOB, 100)
       yield* Effect.all([server.remove("customers", BOB), server.add("company", BOB)])
-      pay(BOB, 1)
       node.fault = () => undefined
-      assert.deepStrictEqual(yield* server.settled, { customers: 100, company: 1 })
+      yield* server.settled
+      pay(BOB, 1)
+      assert.deepStrictEqual(yield* server.settled, { company: 1, setAside: IN_DOUBT })
     }),
   )
 
-  it.live.each(["seeds", "resources", "moveTo"])("is divided by one change: %s", (route) =>
+  it.live.each(["seeds", "resources", "moveTo"])("has its unread payments set aside by one change: %s", (route) =>
     Effect.gen(function* () {
       const { start, pay } = yield* makeExchange({ monitors, second: {} })
       let server = yield* start()
       pay(BOB, 100)
       if (route === "seeds") yield* server.seeds.apply([listFile("company", BOB), listFile("customers", ALICE)])
-      else if (route === "moveTo")
-        yield* server.changeList("customers", { remove: addresses(BOB), afterHead: true, moveTo: "company" })
+      else if (route === "moveTo") yield* server.changeList("customers", { remove: addresses(BOB), moveTo: "company" })
       else {
         yield* server.stop
         server = yield* start({ lists: { customers: [ALICE], company: [BOB] } })
       }
       pay(BOB, 1)
-      assert.deepStrictEqual(yield* server.settled, { customers: 100, company: 1 })
+      assert.deepStrictEqual(yield* server.settled, { company: 1, setAside: IN_DOUBT })
     }),
   )
 })
 
+it.live("a move between two networks with afterHead is the user's decision, and sets nothing aside", () =>
+  Effect.gen(function* () {
+    const { start, pay } = yield* makeExchange({ monitors, second: {} })
+    const server = yield* start()
+    pay(BOB, 100)
+    yield* server.changeList("customers", { remove: addresses(BOB), afterHead: true, moveTo: "company" })
+    pay(BOB, 1)
+    assert.deepStrictEqual(yield* server.settled, { customers: 100, company: 1 })
+  }),
+)
+
+it.live("sending a payment for the ledger on one network discards it for the ledger on the other", () =>
+  Effect.gen(function* () {
+    const { start, pay } = yield* makeExchange({ monitors, second: {} })
+    const server = yield* start()
+    pay(BOB, 100)
+    yield* server.changeList("customers", { remove: addresses(BOB), moveTo: "company" })
+    assert.deepStrictEqual(yield* server.settled, { setAside: IN_DOUBT })
+    yield* server.send(100, "company")
+    assert.deepStrictEqual(yield* server.settled, { company: 100 })
+    yield* server.rewind
+    assert.deepStrictEqual(yield* server.settled, { company: 100 })
+  }),
+)
+
 describe("in a cluster", { tags: ["PostgreSQL"] }, () => {
-  it.live("a move between two networks of one chain is divided, whichever server makes its calls", () =>
+  it.live("a move between two networks of one chain sets unread payments aside, whichever server makes its calls", () =>
     Effect.gen(function* () {
       const { storage } = yield* onNewPostgres
       const { start, launch, pay } = yield* makeExchange({ monitors, second: {}, storage })
@@ -108,7 +143,7 @@ describe("in a cluster", { tags: ["PostgreSQL"] }, () => {
       pay(BOB, 100)
       yield* Effect.all([other.remove("customers", BOB), one.add("company", BOB)])
       pay(BOB, 1)
-      assert.deepStrictEqual(yield* one.settled, { customers: 100, company: 1 })
+      assert.deepStrictEqual(yield* one.settled, { company: 1, setAside: IN_DOUBT })
     }),
   )
 })
@@ -121,7 +156,11 @@ it.live("two networks that share a list both keep a removed address's waiting de
     pay(BOB, 100)
     yield* server.remove("customers", BOB)
     pay(BOB, 7)
-    assert.deepStrictEqual(yield* server.settled, { customers: 100, copy: 100 })
+    assert.deepStrictEqual(yield* server.settled, {
+      customers: 100,
+      copy: 100,
+      setAside: ["copy 7 former_recipient", "customers 7 former_recipient"],
+    })
   }),
 )
 
