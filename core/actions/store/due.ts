@@ -1,5 +1,6 @@
 import type { Claimed } from "./claim.ts"
 import { crashesOf } from "./crashes.ts"
+import { withPayment } from "../../storage/operations/last-matches.ts"
 import { retractionsOf, type Subscriber } from "./known-actions.ts"
 import { type Database, numberOf, places, type Session } from "./session.ts"
 
@@ -36,13 +37,22 @@ const lookUp = (database: Database, table: string, alias: string, key: string, v
     ? `cross join lateral (select * from ${table} where ${key} between ${value} and ${value} order by ${key} limit 1) ${alias}`
     : `cross join ${table} ${alias} on ${alias}.${key} = ${value}`
 
-/** The oldest deliveries of the action in row `q` that this process can run now. */
-const oldest = (database: Database, awaited: string): string => `
+/** Whether the event `t` is of a payment. One can wait, or be set aside, for longer than its monitor exists. */
+const isPayment = (database: Database): string =>
+  `(select 1 from (select 1) one ${lookUp(database, "matches", "p", "pk", "t.match_pk")}
+    where p.payload like ${withPayment("p.network")}) = 1`
+
+/**
+ * The oldest deliveries of the action in row `q` that this process can run now. Of a monitor that the action has left, those
+ * are the retractions and the payments.
+ */
+const oldest = (database: Database, awaited: string, withMatches: boolean): string => `
   select w.pk from ${WAITING[database]}
   where w.state = 'waiting' and w.action = q.action and w.awaited_key ${awaited} and w.due <= ?
     and (select 1 from known k ${lookUp(database, "blockwatcher_events", "t", "seq", "w.event_seq")}
       where k.action = w.action
-        and (k.type = t.type or (t.kind = 'retracted' and k.type = '${retractionsOf("")}' || t.type))) = 1
+        and (k.type = t.type or (k.type = '${retractionsOf("")}' || t.type
+          and (t.kind = 'retracted' ${withMatches ? `or ${isPayment(database)}` : ""})))) = 1
     and (w.match_id is null or (select 1 from blockwatcher_action_deliveries r
       where r.match_id = w.match_id and r.state = 'running') is null)
   order by w.awaited_key, w.due, w.pk`
@@ -52,7 +62,7 @@ const nextKey = (database: Database, after: string): string => `(
   where w.state = 'waiting' and w.action = q.action and w.awaited_key > ${after} order by w.awaited_key limit 1)`
 
 const dueSql = (database: Database, { subscribers, withKeys, withMatches }: DueQuery): string => {
-  const free = `${oldest(database, "is null")} limit cast(? as integer)`
+  const free = `${oldest(database, "is null", withMatches)} limit cast(? as integer)`
   const ofActions =
     database === "postgres"
       ? `select o.pk from names q cross join lateral (${free} ${withKeys ? "" : "for update skip locked"}) o`
@@ -62,7 +72,7 @@ const dueSql = (database: Database, { subscribers, withKeys, withMatches }: DueQ
     select q.action, ${nextKey(database, "''")} from names q
     union all select q.action, ${nextKey(database, "q.name")} from awaited q where q.name is not null)`
   // With `=`, PostgreSQL could get the order from the index of all due deliveries.
-  const ofKeys = `union all select (${oldest(database, database === "postgres" ? "between q.name and q.name" : "= q.name")} limit 1) from awaited q where q.name is not null`
+  const ofKeys = `union all select (${oldest(database, database === "postgres" ? "between q.name and q.name" : "= q.name", withMatches)} limit 1) from awaited q where q.name is not null`
   // `any_retracted` is null until a payment has been retracted, which saves each claim a search for returning payments.
   return `
     with recursive known (action, type) as (values ${places(subscribers.length, 2)}),

@@ -8,7 +8,8 @@
  * 2. The caller waits for that, for up to `HEAD_WAIT_MS`. A head that is found in time is both bounds. A later one, as after
  *    a pause or an outage, is only the highest.
  * 3. Before the block after the highest head is emitted, its time is compared with that of the change. If it is older, the
- *    node was behind, and the highest head becomes the node's current one.
+ *    node was behind, and the highest head becomes the node's current one. It also rises to the head that another network
+ *    of the chain has found in time.
  *
  * For example, an address is removed at 12:00:05, and the node answers with block 100. Block 101 turns out to be from
  * 11:58:12, and the node is at block 104 by then. The blocks 101 to 104 are in doubt, and block 105 is compared next.
@@ -34,7 +35,7 @@ export const makeHeadFinder = Effect.fnUntraced(function* (
   marks: NetworkMarks,
   resume: Cursor,
 ) {
-  const { owner, storage } = yield* OwnedNetwork
+  const { network, owner, storage } = yield* OwnedNetwork
   const { catalog } = yield* SupervisedNetwork
   const lock = Semaphore.makeUnsafe(1)
   let emitted = resume.primary
@@ -73,9 +74,22 @@ export const makeHeadFinder = Effect.fnUntraced(function* (
     ),
   )
 
+  /** Raises the highest heads to the blocks that the nodes of the chain's other networks had at these changes. */
+  const raiseToSiblings = Effect.fnUntraced(function* (changes: ReadonlyArray<TimedHeads>) {
+    const siblings = changes.length === 0 ? [] : catalog.siblingsOf(network)
+    if (siblings.length === 0) return
+    const seqs = changes.map(({ seq }) => seq).toSorted((a, b) => a - b)
+    for (const { seq, minHead } of yield* storage.listMarks(siblings, seqs[0]! - 1, seqs.at(-1)!)) {
+      const own = unproven.get(seq)
+      if (own !== undefined && minHead !== null && minHead > own.maxHead) yield* store([{ ...own, maxHead: minHead }])
+    }
+  })
+
   /** Step 3, for a batch that ends in this primary. */
   const proveHeads = Effect.fnUntraced(function* (upTo: number) {
-    const passed = unproven.values().filter(({ maxHead }) => maxHead < upTo)
+    const isPassed = ({ maxHead }: TimedHeads) => maxHead < upTo
+    yield* raiseToSiblings([...unproven.values().filter(isPassed)])
+    const passed = unproven.values().filter(isPassed)
     for (const [maxHead, changes] of Map.groupBy(passed, (heads) => heads.maxHead)) {
       const time = yield* timeOfBlock(running, maxHead + 1, upTo)
       for (const { seq } of changes) unproven.delete(seq)
