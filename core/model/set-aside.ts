@@ -21,16 +21,18 @@ export type SetAsideCode = keyof typeof SET_ASIDE_REASONS
 export const FEED_LEDGER = "(feed)"
 
 /** What the change of a list or of a monitor means for one payment. */
-export interface Doubt {
+export interface PaymentDoubt {
   readonly code: SetAsideCode
   /** Whether it would be a match if nothing were set aside. Chats and other sinks that are no ledgers then get it. */
   readonly isHit: boolean
-  /** The monitor's lists of recipients, as one text. Monitors that differ in them are the two sides of a move. */
-  readonly recipients: string
+  /** The ids of the monitor's lists of recipients, joined by commas. */
+  readonly recipientLists: string
+  /** Set if its recipient has moved to this monitor's list, and the block may belong to the old one. */
+  readonly isArrival?: boolean
+  /** Set if its recipient is also known to a list on another network of the chain. */
+  readonly isAcrossNetworks?: boolean
   /** Set if only a definition that has ended selects it. */
   readonly isOfEndedDefinition?: true
-  /** Set if a monitor that the database may not show, such as one of another network, gives it to a ledger. */
+  /** Set if a monitor whose match may not be stored, such as one of another network, gives it to a ledger. */
   readonly isDeliveredElsewhere?: true
-  /** If its recipient moves between networks: the others of the chain, which may have credited it before the move. */
-  readonly siblings?: ReadonlyArray<string>
 }

@@ -92,9 +92,14 @@ export const encodePayload = ({
 }: Match): string =>
   JSON.stringify({ id, monitor, network, payment_id, event, alert: inStoredOrder(alert), sum, count, incident })
 
+/** The key follows the network, so it is found without parsing the event, which may have a field of that name too. */
+const PAYMENT_ID = /^\{"id":"[^"]*","monitor":"[^"]*","network":"[^"]*","payment_id":("(?:[^"\\]|\\.)*")/
+
 /** The id of the payment that a stored match reports, if any. Most other payloads are not parsed. */
-export const paymentIdOf = (payload: string): string | undefined =>
-  payload.includes('"payment_id":') ? (JSON.parse(payload) as Match).payment_id : undefined
+export const paymentIdOf = (payload: string): string | undefined => {
+  const quoted = PAYMENT_ID.exec(payload)?.[1]
+  return quoted === undefined ? undefined : JSON.parse(quoted)
+}
 
 /** What a gate added to a stored match. Most payloads have none of it, and are not parsed. */
 export const gateFieldsOf = (payload: string): Pick<Match, "alert" | "sum" | "count" | "incident"> =>

@@ -23,6 +23,10 @@ const usesOf = ({ stored, active }: MonitorEntry): ReadonlyArray<MonitorUse> =>
 export const listsInUseBy = (monitor: MonitorEntry): ReadonlySet<string> =>
   new Set(monitor.stored.definition.enabled ? usesOf(monitor).map(({ list }) => list) : [])
 
+/** Whether a monitor that is not compiled names a list in quotes, in its selector or in an expression. */
+export const mayUseList = (definition: object, list: string): boolean =>
+  new RegExp(`["']${RegExp.escape(list)}\\\\?["']`).test(JSON.stringify(definition))
+
 const partiesIn = ({ active }: MonitorEntry) => Result.getOrUndefined(active)?.compiled.lists?.parties
 
 const hasRecipients = (entry: MonitorEntry) => [...(partiesIn(entry)?.values() ?? [])].includes("recipients")

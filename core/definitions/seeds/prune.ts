@@ -5,7 +5,7 @@ import { OUTBOX_SINK } from "../../storage/events.ts"
 import type { Rule } from "../catalog/routing.ts"
 import { storedIds } from "../catalog/stored-definitions.ts"
 import type { CheckedSet, CurrentDefinitions } from "../check/definitions.ts"
-import { listsInUseBy, usersAmong } from "../check/lists.ts"
+import { listsInUseBy, mayUseList, usersAmong } from "../check/lists.ts"
 import { peersOf } from "../check/peers.ts"
 import { isHostDefinition } from "../sinks/host-sink.ts"
 import { paymentLedgersOf } from "../warnings/ledgers.ts"
@@ -32,7 +32,7 @@ const MAX_NAMES = 10
 const HANDED_OVER = "a watch may take them over; the next pruning deletes those that it does not"
 
 const UNREAD_PAYMENTS =
-  "a pruned monitor may have payments in unread blocks, which must be set aside; prune again once those are read and decided"
+  "a pruned or edited monitor may have payments in unread blocks, which must be set aside; prune again once those are read and decided"
 
 /**
  * What pruning deletes, and a warning about each kind of resource that it keeps although the seeds lack it.
@@ -47,16 +47,20 @@ export const prunedBy = (
   mayBeDerived: (monitor: string) => boolean,
 ) => {
   const { catalog, sinks } = current
-  const seeded = new Set(seeds.filter(({ kind }) => kind === "monitor").map(idOf))
-  const endedLedgers = [...(prune ? catalog.monitors.values() : [])].filter((entry) => {
-    const { id, enabled } = entry.stored.definition
-    return enabled && !seeded.has(id) && paymentLedgersOf(current, entry).length > 0
-  })
+  const seeded = new Map(seeds.filter(({ kind }) => kind === "monitor").map((seed) => [idOf(seed), seed.input]))
+  const ledgers = [...(prune || pruneLists ? catalog.monitors.values() : [])]
+    .filter((entry) => entry.stored.definition.enabled && paymentLedgersOf(current, entry).length > 0)
+    .map((entry) => ({ entry, seed: seeded.get(entry.stored.definition.id) }))
+  const losesList = (list: string) =>
+    ledgers.some(
+      ({ entry, seed }) => listsInUseBy(entry).has(list) && (seed === undefined ? prune : !mayUseList(seed, list)),
+    )
+  const losesMonitor = (network: string) =>
+    ledgers.some(({ entry, seed }) => seed === undefined && entry.stored.definition.network === network)
   const reasonToKeep = (kind: ResourceKind, id: string): string | null => {
     if (kind === "list" && !pruneLists) return "lists are pruned only on request (--prune-lists)"
-    if (kind === "list") return endedLedgers.some((entry) => listsInUseBy(entry).has(id)) ? UNREAD_PAYMENTS : null
-    if (kind === "network")
-      return endedLedgers.some(({ stored }) => stored.definition.network === id) ? UNREAD_PAYMENTS : null
+    if (kind === "list") return losesList(id) ? UNREAD_PAYMENTS : null
+    if (kind === "network") return losesMonitor(id) ? UNREAD_PAYMENTS : null
     // Otherwise a deployment would wake whoever silenced an alert.
     if (kind === "silence") return catalog.seeds.fileOf(kind, id) === null ? "no seed file defined them" : null
     if (kind === "monitor") return mayBeDerived(id) ? HANDED_OVER : null

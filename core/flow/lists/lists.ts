@@ -26,22 +26,22 @@ export class Lists {
   /** Notified when a network of this process has found the heads of some changes. */
   readonly headsFound = new Signal()
   /** The other networks that are known to read a network's chain. */
-  readonly siblingsOf: (network: string) => ReadonlyArray<string>
+  readonly #siblingsOf: (network: string) => ReadonlyArray<string>
   /** The ids of the lists whose members are the recipients of a network's enabled payment monitors. */
   readonly #recipientsOf: (network: string) => Iterable<string>
 
   constructor(
     recipientsOf: (network: string) => Iterable<string> = () => [],
-    siblingsOf: Lists["siblingsOf"] = () => [],
+    siblingsOf: (network: string) => ReadonlyArray<string> = () => [],
   ) {
     this.#recipientsOf = recipientsOf
-    this.siblingsOf = siblingsOf
+    this.#siblingsOf = siblingsOf
   }
 
   /** The ids of the lists of recipients on a network's chain, each with whether only other networks use it. */
   recipientsOn(network: string): ReadonlyMap<string, boolean> {
     const lists = new Map<string, boolean>()
-    for (const id of [...this.siblingsOf(network), network]) {
+    for (const id of [...this.#siblingsOf(network), network]) {
       for (const list of this.#recipientsOf(id)) lists.set(list, id !== network)
     }
     return lists

@@ -1,7 +1,8 @@
+import { Struct } from "effect"
 import type { Fields, FieldValue } from "../../model/fields.ts"
 import { type ListScope, type ListUse, normalValue } from "../../model/lists.ts"
 import type { Problem } from "../../model/problem.ts"
-import type { Doubt, SetAsideCode } from "../../model/set-aside.ts"
+import type { PaymentDoubt, SetAsideCode } from "../../model/set-aside.ts"
 import type { ListView, ListViews } from "../../plugin/contract/lists.ts"
 import type { PaymentFilter } from "../../plugin/contract/source.ts"
 import { type List, PRESENT, type Timeline } from "./list.ts"
@@ -24,11 +25,9 @@ const minedBlockAt = (primary: number, timeline: Timeline, mustDecide: boolean):
 }
 
 /** A value of an event for which a list might also give the other answer. */
-interface DoubtedValue {
+interface DoubtedValue extends Pick<PaymentDoubt, "code" | "isArrival" | "isAcrossNetworks"> {
   /** The list, the value's index in it, and its role. */
   readonly key: string
-  readonly code: SetAsideCode
-  readonly isAcrossNetworks: boolean
 }
 
 /** The most combinations of doubted values that are tried for one event. With more, it is set aside. */
@@ -132,10 +131,11 @@ export class MonitorLists implements ListScope {
     const removals = list.rememberedRemovals(index)
     const { heads } = timeline
     if (heads === undefined || !this.#payments!.setsAside || removals.length + rivals.length === 0) return counts
-    const doubt = (code: SetAsideCode) =>
+    const doubt = (code: SetAsideCode, isArrival = false) =>
       this.#doubt(counts, {
         key: `${use.list} ${index} ${parties}`,
         code,
+        isArrival,
         isAcrossNetworks: rivals.some(({ isOfSibling }) => isOfSibling),
       })
     if (parties === undefined) {
@@ -143,8 +143,11 @@ export class MonitorLists implements ListScope {
       return hasLeft && (counts || primary <= heads.maxHead(removals[0]!)) ? doubt("no_longer_selected") : counts
     }
     const isForgotten = !list.isMember(index) && removals.length === 0
-    if (minedBlockAt(primary, timeline, false)?.counts(list, index, rivals) === UNSURE)
-      return isForgotten ? false : doubt("list_change_unsure")
+    const block = minedBlockAt(primary, timeline, false)
+    if (block?.counts(list, index, rivals) === UNSURE)
+      return isForgotten
+        ? false
+        : doubt("list_change_unsure", list.isMember(index) && block.counts(list, index, []) === YES)
     if (counts || !removals.some((seq) => heads.removesFrom(seq) <= primary)) return counts
     return doubt(parties === "senders" ? "former_sender" : "former_recipient")
   }
@@ -160,7 +163,7 @@ export class MonitorLists implements ListScope {
    *
    * @param matches matches the event again, beginning with `selects`
    */
-  decidingDoubt(isHit: boolean, matches: () => boolean): Doubt | null {
+  decidingDoubt(isHit: boolean, matches: () => boolean): PaymentDoubt | null {
     const trials = this.#doubted.map((value) => [value])
     for (const [i, trial] of trials.entries()) {
       this.#flipped = trial.map(({ key }) => key)
@@ -172,14 +175,13 @@ export class MonitorLists implements ListScope {
     return null
   }
 
-  #doubtOf(values: ReadonlyArray<DoubtedValue>, isHit: boolean): Doubt {
-    const { code, isAcrossNetworks } = values.find((value) => value.code === "list_change_unsure") ?? values[0]!
-    const siblings = isAcrossNetworks ? this.#lists.siblingsOf(this.#payments!.network) : []
-    return { code, isHit, recipients: this.recipients, ...(siblings.length > 0 && { siblings }) }
+  #doubtOf(values: ReadonlyArray<DoubtedValue>, isHit: boolean): PaymentDoubt {
+    const deciding = values.find(({ code }) => code === "list_change_unsure") ?? values[0]!
+    return { ...Struct.omit(deciding, ["key"]), isHit, recipientLists: this.recipientLists }
   }
 
-  /** The ids of the monitor's lists of recipients, as `Doubt` has them. */
-  get recipients(): string {
+  /** The ids of the monitor's lists of recipients, as `PaymentDoubt` has them. */
+  get recipientLists(): string {
     return Array.from(this.parties.keys().filter((list) => this.parties.get(list) === "recipients"))
       .toSorted()
       .join()

@@ -102,7 +102,7 @@ export const makeCommitter = Effect.fnUntraced(function* (
   /** Completes the doubts of payments, which storage needs to decide about them. */
   const withDoubtsAsked = <Match extends NewMatch>(
     matches: ReadonlyArray<Match>,
-  ): Effect.Effect<ReadonlyArray<Match>> => {
+  ): Effect.Effect<ReadonlyArray<Match>, NetworkFault> => {
     if (!matches.some(({ doubt }) => doubt !== undefined)) return Effect.succeed(matches)
     if (payments !== undefined) return Effect.forEach(matches, (match) => payments.askOthers(match))
     for (const { id, doubt } of matches) if (doubt !== undefined) monitors.onDoubt?.(id, doubt)

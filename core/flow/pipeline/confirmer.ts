@@ -10,7 +10,7 @@
  * - After the confirmations of a sink are removed, its new deliveries do not overtake those that still wait.
  * - The network's own confirmations hold for every recipient, also in blocks that were read before they were raised. If a
  *   wait of 12 moves from a sink to the network at head 105, a match of block 100 still waits for block 112.
- * - A payment that no monitor selects any more is set aside instead of released. An edit that is undone in time does nothing.
+ * - A payment that no monitor selects any more is set aside instead. So an edit that is undone in time does nothing.
  * - A number of blocks that stands in for the network's tag confirms nothing for a ledger. Such blocks have passed no wait,
  *   so their late matches are held back too, also after a restart.
  */
@@ -105,7 +105,7 @@ export const makeConfirmer = Effect.fnUntraced(function* (
         after,
         limit: PAGE,
       })
-      const unselected = yield* Effect.filter(page, (one) => Effect.map(payments.isStillSelected(one), (is) => !is))
+      const unselected = yield* payments.unselectedAmong(page)
       if (unselected.length > 0) yield* storage.setAsideUnconfirmed(owner, unselected, payments)
       if (page.length < PAGE) return
       after = page.at(-1)

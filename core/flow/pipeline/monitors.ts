@@ -1,10 +1,11 @@
 import { Context, type Effect } from "effect"
 import type { ChainDepth, Confirmations } from "../../model/confirmations.ts"
 import type { Cursor } from "../../model/cursor.ts"
-import type { Doubt } from "../../model/set-aside.ts"
+import type { PaymentDoubt } from "../../model/set-aside.ts"
 import type { NewMatch } from "../../rules/gates/emission.ts"
 import type { LedgerTerms } from "../../storage/operations/set-aside/screen.ts"
-import type { UnconfirmedPayment } from "../../storage/operations/set-aside/unconfirmed.ts"
+import type { UnconfirmedPayment, UnselectedPayment } from "../../storage/operations/set-aside/unconfirmed.ts"
+import type { NetworkFault } from "../ownership/owned-network.ts"
 import type { InterestVersions } from "./interest-versions.ts"
 import type { CompiledMonitor, MatchReport } from "./matcher.ts"
 import type { TrackedMonitor } from "./skipped.ts"
@@ -19,9 +20,11 @@ export interface PaymentJudge extends LedgerTerms {
   readonly askOthers: <Match extends Pick<NewMatch, "monitor" | "cursor" | "time" | "payload" | "doubt">>(
     match: Match & Partial<Pick<NewMatch, "sinks">>,
     includesOwnNetwork?: boolean,
-  ) => Effect.Effect<Match>
-  /** Whether a payment that has waited for confirmations is still selected, by its own monitor or by one with a ledger. */
-  readonly isStillSelected: (payment: UnconfirmedPayment) => Effect.Effect<boolean>
+  ) => Effect.Effect<Match, NetworkFault>
+  /** Those of these payments, which have waited for confirmations, that their monitor no longer selects. */
+  readonly unselectedAmong: (
+    payments: ReadonlyArray<UnconfirmedPayment>,
+  ) => Effect.Effect<ReadonlyArray<UnselectedPayment>>
 }
 
 /** What a pipeline reads and reports about the monitors of its network. */
@@ -55,7 +58,7 @@ export class NetworkMonitors extends Context.Service<
     /** A pipeline that delivers nothing, such as that of a backtest, has none, and stores all matches as they are. */
     readonly payments?: PaymentJudge
     /** Is told of each match with a doubt, if there are no `payments`. */
-    readonly onDoubt?: ((matchId: string, doubt: Doubt) => void) | undefined
+    readonly onDoubt?: ((matchId: string, doubt: PaymentDoubt) => void) | undefined
     /** For a new monitor of a watch, until it takes effect: the primary after which it must judge. */
     readonly sinceOf: (monitor: string) => number | undefined
     readonly isDerived?: (monitor: string) => boolean

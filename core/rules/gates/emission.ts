@@ -1,7 +1,7 @@
 import { type Cursor, isAfter } from "../../model/cursor.ts"
 import type { JsonObject } from "../../model/fields.ts"
 import type { Gate } from "../../model/policy.ts"
-import type { Doubt } from "../../model/set-aside.ts"
+import type { PaymentDoubt } from "../../model/set-aside.ts"
 import { digestId } from "../../model/sink-event.ts"
 
 /** A match to commit, with the sinks to deliver it to. */
@@ -27,7 +27,7 @@ export interface NewMatch {
    */
   readonly failure?: string
   /** Set for a payment about which a change of a list or monitor decides. The commit may set it aside. */
-  readonly doubt?: Doubt
+  readonly doubt?: PaymentDoubt
   /** Set by the commit for a payment that these ledgers get only as a dead letter. It is not shown in the feed. */
   readonly setAside?: { readonly ledgers: ReadonlyArray<string>; readonly reason: string }
   /** Set for a hit of a gated monitor. The gate decides in the same transaction whether it becomes a match. */

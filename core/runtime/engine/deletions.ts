@@ -1,7 +1,8 @@
 /*
  * Deletes monitors, sinks, networks, routes and silences without silently dropping what receivers are still owed. A
  * monitor, sink or network with a backlog, such as undelivered matches or dead letters, is refused unless the caller
- * passes `discard`. A monitor with a ledger is never refused, and its network keeps the backlog. A running pipeline can add to a backlog after it was counted, so:
+ * passes `discard`. A monitor with a ledger is never refused, and its network keeps the backlog. A running pipeline can add
+ * to a backlog after it was counted, so:
  *
  * - A sink is checked and deleted while this process's pipelines are closed.
  * - A monitor's backlog is discarded while its network's pipeline is closed.
@@ -18,7 +19,7 @@ import type { Storage } from "../../storage/storage.ts"
 import type { ResourceChanges } from "../../storage/stored.ts"
 import type { CheckedSet } from "../../definitions/check/definitions.ts"
 import type { Deleted } from "../../definitions/seeds/prune.ts"
-import { listsInUseBy } from "../../definitions/check/lists.ts"
+import { mayUseList } from "../../definitions/check/lists.ts"
 import { paymentLedgersOf } from "../../definitions/warnings/ledgers.ts"
 import { hasUnreadBlocks } from "../../storage/operations/set-aside/ended-definitions.ts"
 import { Conflict, type NotFound } from "../../definitions/error.ts"
@@ -272,12 +273,8 @@ export const makeDeletions = Effect.fnUntraced(function* (
 
   const requireListUnneeded = Effect.fnUntraced(function* (list: string) {
     for (const network of catalog.networks.keys()) {
-      const ending = catalog.monitorsOf(network).filter((entry) => listsInUseBy(entry).has(list))
       const ended = (yield* storage.endedDefinitions(network)).filter(hasUnreadBlocks)
-      const [monitor] = [
-        ...ending.map(({ stored }) => stored.definition.id).filter(setsAside),
-        ...ended.flatMap(({ definition }) => (JSON.stringify(definition).includes(list) ? definition.id : [])),
-      ]
+      const monitor = ended.find(({ definition }) => mayUseList(definition, list))?.definition.id
       if (monitor === undefined) continue
       return yield* new Conflict({
         reason: `list "${list}" is still needed to set aside the payments that were mined before monitor "${monitor}" changed; delete it once network "${network}" has read those blocks`,

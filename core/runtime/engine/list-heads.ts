@@ -6,9 +6,9 @@ import type { EngineParts } from "./apply.ts"
 const RECENT_ENTRIES = 100
 
 /**
- * Waits until the networks' owners have found the heads of the changes of lists and payment monitors so far, so that a block which is mined next
- * counts as mined after them. It does not wait for a network that is paused or has no owner. While a node is down, only the
- * first change waits.
+ * Waits until the networks' owners have found the heads of the changes of lists and payment monitors so far, so that a block
+ * which is mined next counts as mined after them. It does not wait for a network that is paused or has no owner. While a node
+ * is down, only the first change waits.
  */
 export const untilListHeadsFound = Effect.fnUntraced(
   function* ({ catalog, storage }: EngineParts) {

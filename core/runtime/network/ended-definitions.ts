@@ -11,6 +11,7 @@
  * Invariant: progress is stored after the matches, so a crash repeats a step and skips nothing.
  */
 import { Clock, Effect, Latch, Result } from "effect"
+import { paymentIdOf } from "../../model/sink-event.ts"
 import { backoff } from "../../base/backoff.ts"
 import { pluginOfNetwork } from "../../definitions/catalog/network-plugin.ts"
 import { compileMonitor } from "../../definitions/compile/monitor.ts"
@@ -21,14 +22,13 @@ import { interestOf } from "../../flow/pipeline/interest-versions.ts"
 import { matchEvents } from "../../flow/pipeline/matcher.ts"
 import { problemsText } from "../../model/problem.ts"
 import type { PrimaryRange } from "../../model/ranges.ts"
-import type { Doubt } from "../../model/set-aside.ts"
+import type { PaymentDoubt } from "../../model/set-aside.ts"
 import { SourceUnavailable } from "../../plugin/contract/error.ts"
 import type { SourceBatch } from "../../plugin/contract/source.ts"
 import { Plugins } from "../../plugin/registry.ts"
 import { makeTrouble } from "../../plugin/trouble.ts"
 import { HEAD_WAIT_MS } from "../../storage/operations/lists.ts"
 import type { EndedDefinition } from "../../storage/operations/set-aside/ended-definitions.ts"
-import { paymentIdIn } from "../../storage/operations/set-aside/payments.ts"
 import { askHead, timeOfBlock, wasMinedBefore } from "./head-at-change.ts"
 import { lastWhole } from "./lag/reports.ts"
 import type { RunningSource } from "./network-condition.ts"
@@ -57,10 +57,10 @@ const readBlocks = Effect.fnUntraced(function* (running: RunningSource, ended: E
   const current = catalog.monitors.get(id)
   const now = current?.stored.definition.network === network ? paymentLedgersOf(supervised, current) : []
   const ledgers = now.length > 0 ? now : ended.ledgers
-  const doubt: Doubt = {
+  const doubt: PaymentDoubt = {
     code: "no_longer_selected",
     isHit: false,
-    recipients: lists.recipients,
+    recipientLists: lists.recipientLists,
     isOfEndedDefinition: true,
   }
 
@@ -71,7 +71,7 @@ const readBlocks = Effect.fnUntraced(function* (running: RunningSource, ended: E
     const hashes = new Map(anchors.map(({ primary, hash }) => [primary, hash]))
     const matches = matchEvents(network, monitors, () => ledgers, batch.events, null).matches.flatMap((match) => {
       const { failure: _, ...found } = match
-      return paymentIdIn(match.payload) ? { ...found, doubt, hash: hashes.get(match.cursor.primary) ?? null } : []
+      return paymentIdOf(match.payload) ? { ...found, doubt, hash: hashes.get(match.cursor.primary) ?? null } : []
     })
     if (matches.length > 0) yield* running.pipeline.commitLate({ anchors, matches })
   })

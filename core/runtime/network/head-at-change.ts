@@ -1,5 +1,5 @@
 /* Asks a node where its chain stands at a change of a list or monitor, and notices afterwards if the node was behind. */
-import { Effect } from "effect"
+import { Clock, Effect } from "effect"
 import { backoffSchedule } from "../../base/backoff.ts"
 import { HEAD_AGE, withTime } from "../../model/block-time.ts"
 import { SourceUnavailable } from "../../plugin/contract/error.ts"
@@ -31,22 +31,21 @@ export const askHead = Effect.fnUntraced(function* ({ source, reports, pipeline 
   return Math.max(yield* currentPrimary(yield* source.head), reports.head)
 }, withTimeout)
 
-/** When a block was mined, in ms. It is null if the source has no times, and "unknown" if the node does not answer. */
-type TimeOfBlock = number | null | "unknown"
-
-/** @param to the last primary that the source can tell about, in case this one was skipped */
+/**
+ * When a block was mined, in ms, or null if the source has no times. A node that does not answer is taken to be as far behind
+ * as a current one can seem.
+ * @param to the last primary that the source can tell about, in case this one was skipped
+ */
 export const timeOfBlock = ({ source: { blockAt } }: RunningSource, primary: number, to: number) =>
   blockAt === undefined
-    ? Effect.succeed<TimeOfBlock>(null)
+    ? Effect.succeed(null)
     : Effect.flatMap(blockAt(primary), (block) => withTime(blockAt, block, to)).pipe(
+        Effect.map(({ time, minedAt }) => minedAt ?? time),
         Effect.retry({ schedule: backoffSchedule(250, 2000), times: 3 }),
         withTimeout,
-        Effect.match({
-          onSuccess: ({ time, minedAt }): TimeOfBlock => minedAt ?? time,
-          onFailure: () => "unknown" as const,
-        }),
+        Effect.catch(() => Effect.map(Clock.currentTimeMillis, (now) => now - HEAD_AGE.oldestMs)),
       )
 
 /** Whether a block may have been mined before a change. A time from over a year earlier is made up, as in tests. */
-export const wasMinedBefore = (time: TimeOfBlock, changedAt: number): boolean =>
-  time === "unknown" || (time !== null && changedAt - time > SKEW_MS && changedAt - time <= HEAD_AGE.credibleMs)
+export const wasMinedBefore = (time: number | null, changedAt: number): boolean =>
+  time !== null && changedAt - time > SKEW_MS && changedAt - time <= HEAD_AGE.credibleMs

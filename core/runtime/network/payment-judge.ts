@@ -9,17 +9,22 @@ import type { MonitorEntry } from "../../definitions/catalog/monitor-table.ts"
 import { decodedConfigOf, pluginOfNetwork } from "../../definitions/catalog/network-plugin.ts"
 import { readSelector } from "../../definitions/compile/monitor.ts"
 import { paymentLedgersOf } from "../../definitions/warnings/ledgers.ts"
-import { mayKeepLedger, type Surroundings } from "../../definitions/warnings/warnings.ts"
+import { mayKeepLedger } from "../../definitions/warnings/warnings.ts"
 import type { Timeline } from "../../flow/lists/list.ts"
+import { OwnedNetwork } from "../../flow/ownership/owned-network.ts"
 import { interestOf } from "../../flow/pipeline/interest-versions.ts"
 import { passes } from "../../flow/pipeline/matcher.ts"
 import type { PaymentJudge } from "../../flow/pipeline/monitors.ts"
 import { readFields } from "../../history/tests/fields.ts"
+import { isAfter } from "../../model/cursor.ts"
 import type { FieldType } from "../../model/fields.ts"
 import { FEED_LEDGER } from "../../model/set-aside.ts"
 import type { Match } from "../../model/sink-event.ts"
 import { guardTestEvents } from "../../plugin/guard/test-events.ts"
+import { Plugins } from "../../plugin/registry.ts"
 import type { NewMatch } from "../../rules/gates/emission.ts"
+import type { UnselectedPayment } from "../../storage/operations/set-aside/unconfirmed.ts"
+import { SupervisedNetwork } from "./supervised-network.ts"
 
 type Payment = Pick<NewMatch, "monitor" | "cursor" | "time" | "payload">
 
@@ -31,8 +36,11 @@ const withKnownFields = (type: FieldType, json: unknown): unknown => {
   return Object.fromEntries(known.map(([name, field]) => [name, withKnownFields(field, json[name])]))
 }
 
-export const makePaymentJudge = (around: Surroundings, network: string): PaymentJudge => {
-  const { catalog, plugins } = around
+export const makePaymentJudge = Effect.gen(function* () {
+  const around = yield* SupervisedNetwork
+  const { catalog } = around
+  const { network, storage } = yield* OwnedNetwork
+  const plugins = yield* Plugins
 
   const readerOf = oncePerObject(({ stored: { definition } }: MonitorEntry) => {
     const source = catalog.networks.get(definition.network)!.definition
@@ -63,23 +71,25 @@ export const makePaymentJudge = (around: Surroundings, network: string): Payment
     Effect.orElseSucceed(() => false),
   )
 
-  /** Whether another monitor of these networks selects a payment for a ledger. The feed counts only if it is a ledger of both. */
-  const isSelectedOn = Effect.fnUntraced(function* (
-    networks: ReadonlyArray<string>,
-    payment: Payment,
-    isFeed: boolean,
-  ) {
+  /** The other monitors of these networks that select a payment for a ledger. The feed counts only if it is a ledger of both. */
+  const othersSelecting = (networks: ReadonlyArray<string>, payment: Payment, isFeed: boolean) => {
+    const marks = catalog.lists.marksOf(network)
     // Only the owner of a network knows its heads, but this one has copies of the marks of its chain's recipients.
-    const { addsFrom, removesFrom } = catalog.lists.marksOf(network)
-    for (const id of networks) {
-      for (const entry of catalog.totals.get(id)?.payments ?? []) {
-        const ledgers = paymentLedgersOf(around, entry).filter((ledger) => isFeed || ledger !== FEED_LEDGER)
-        if (ledgers.length === 0 || (id === network && entry.stored.definition.id === payment.monitor)) continue
-        const timeline = id === network ? catalog.lists.marksOf(network) : { addsFrom, removesFrom }
-        if (yield* selects(entry, payment, timeline)) return true
-      }
-    }
-    return false
+    const ofSiblings = { addsFrom: marks.addsFrom, removesFrom: marks.removesFrom }
+    const entries = networks.flatMap((id) => [...(catalog.totals.get(id)?.payments ?? [])])
+    return Effect.filter(entries, (entry) => {
+      const { id, network: on } = entry.stored.definition
+      const hasLedger = paymentLedgersOf(around, entry).some((ledger) => isFeed || ledger !== FEED_LEDGER)
+      if (!hasLedger || (on === network && id === payment.monitor)) return Effect.succeed(false)
+      return selects(entry, payment, on === network ? marks : ofSiblings)
+    })
+  }
+
+  /** Whether a monitor's current definition has read a payment's block, or will. Another process may run it. */
+  const covers = Effect.fnUntraced(function* ({ stored: { definition } }: MonitorEntry, { cursor }: Payment) {
+    const progress = (yield* storage.monitorProgress([definition.network])).find(({ id }) => id === definition.id)
+    const from = progress?.effectiveFrom ?? (yield* storage.pipeline(definition.network))?.committed
+    return from != null && isAfter(cursor, from)
   })
 
   const ownOf = (monitor: string) => {
@@ -91,12 +101,13 @@ export const makePaymentJudge = (around: Surroundings, network: string): Payment
     const entry = ownOf(monitor)
     const ledgers = entry === undefined ? [] : paymentLedgersOf(around, entry)
     if (entry === undefined || ledgers.length === 0) return undefined
-    const recipients = Result.getOrUndefined(entry.active)?.compiled.lists?.recipients ?? ""
-    return { recipients, isFeed: ledgers.includes(FEED_LEDGER) }
+    const recipientLists = Result.getOrUndefined(entry.active)?.compiled.lists?.recipientLists ?? ""
+    return { recipientLists, isFeed: ledgers.includes(FEED_LEDGER) }
   }
 
-  return {
+  const judge: PaymentJudge = {
     mayKeep: (recipient) => mayKeepLedger(around, recipient),
+    siblings: () => catalog.siblingsOf(network),
     monitorOf,
 
     askOthers: Effect.fnUntraced(function* (match, includesOwnNetwork = false) {
@@ -104,17 +115,25 @@ export const makePaymentJudge = (around: Surroundings, network: string): Payment
       if (doubt === undefined || doubt.code === "list_change_unsure") return match
       const networks = [...(includesOwnNetwork ? [network] : []), ...catalog.siblingsOf(network)]
       const isFeed = monitorOf(monitor)?.isFeed ?? match.sinks?.includes(FEED_LEDGER) ?? false
-      if (!(yield* isSelectedOn(networks, match, isFeed))) return match
-      return { ...match, doubt: { ...doubt, isDeliveredElsewhere: true } }
+      for (const other of yield* othersSelecting(networks, match, isFeed)) {
+        if (yield* covers(other, match)) return { ...match, doubt: { ...doubt, isDeliveredElsewhere: true } }
+      }
+      return match
     }),
 
-    isStillSelected: Effect.fnUntraced(function* (payment) {
-      const own = ownOf(payment.monitor)
-      const lists = own && Result.getOrUndefined(own.active)?.compiled.lists
-      const isUnchanged = own?.stored.matchRevision === payment.revision
-      if (isUnchanged && lists?.hasLostValueSince(payment.cursor.primary) !== true) return true
-      if (own !== undefined && (yield* selects(own, payment, catalog.lists.marksOf(network)))) return true
-      return yield* isSelectedOn([network, ...catalog.siblingsOf(network)], payment, false)
+    unselectedAmong: Effect.fnUntraced(function* (payments) {
+      const unselected: Array<UnselectedPayment> = []
+      for (const payment of payments) {
+        const own = ownOf(payment.monitor)
+        const lists = own && Result.getOrUndefined(own.active)?.compiled.lists
+        const isUnchanged = own?.stored.matchRevision === payment.revision
+        if (isUnchanged && lists?.hasLostValueSince(payment.cursor.primary) !== true) continue
+        if (own !== undefined && (yield* selects(own, payment, catalog.lists.marksOf(network)))) continue
+        const others = yield* othersSelecting([network, ...catalog.siblingsOf(network)], payment, false)
+        unselected.push({ ...payment, isSelectedByOther: others.length > 0 })
+      }
+      return unselected
     }),
   }
-}
+  return judge
+})

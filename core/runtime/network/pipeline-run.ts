@@ -12,7 +12,6 @@ import { NetworkMonitors } from "../../flow/pipeline/monitors.ts"
 import { makePipeline, type Pipeline } from "../../flow/pipeline/pipeline.ts"
 import type { PluginRefused, SourceRefused, SourceUnavailable } from "../../plugin/contract/error.ts"
 import type { SourceOutcome } from "../../plugin/contract/source.ts"
-import { Plugins } from "../../plugin/registry.ts"
 import type { NewInvalidation } from "../../storage/storage.ts"
 import { catalogMonitors } from "./catalog-monitors.ts"
 import { settleDeletedSinks } from "./deleted-sinks.ts"
@@ -75,7 +74,7 @@ const openPipeline = Effect.gen(function* () {
   const { owner, status } = yield* OwnedNetwork
   // Gates need the marks before the source runs.
   yield* catalog.lists.loadMarks(owner).pipe(untilStored(status))
-  const payments = makePaymentJudge({ ...supervised, plugins: yield* Plugins }, network)
+  const payments = yield* makePaymentJudge
   condition.pipeline = yield* makePipeline(onCheckpoint, onStaleBatch).pipe(
     Effect.provideService(NetworkMonitors, { ...catalogMonitors(supervised), payments }),
   )

@@ -21,8 +21,9 @@ export const sendPayment = Effect.fnUntraced(function* (decide: Decide, seq: num
 })
 
 /** Whether an address has left a list of recipients, and is in one again. It may have a new owner. */
-const isListedAgain = ({ lists }: Catalog, network: string, address: string): boolean => {
-  const all = [...lists.recipientsOn(network).keys()].map((id) => lists.get(id))
+const isListedAgain = ({ lists }: Catalog, { network, recipientLists, recipient }: SetAsidePayment): boolean => {
+  const address = recipient!
+  const all = [...lists.recipientsOn(network).keys(), ...recipientLists.split(",")].map((id) => lists.get(id))
   const hasLeft = all.some((list) => list.history(list.values.indexOf(address)).some((seq) => seq < 0))
   return hasLeft && all.some((list) => list.has(address))
 }
@@ -31,7 +32,7 @@ const isListedAgain = ({ lists }: Catalog, network: string, address: string): bo
 export const sendNamedPayments = Effect.fnUntraced(function* (
   catalog: Catalog,
   decide: Decide,
-  { network, monitor }: LetterFilter,
+  { network, monitor, summary }: LetterFilter,
   named: Pick<SetAsideFilter, "recipient" | "paymentId">,
   first: number,
 ): Effect.fn.Return<ReplayCounts, NetworkFault, Storage> {
@@ -40,12 +41,15 @@ export const sendNamedPayments = Effect.fnUntraced(function* (
   const waiting = (yield* storage.setAsidePayments({ ...named, monitor })).filter(({ letterSeq }) => letterSeq !== null)
   const byPayment = Map.groupBy(waiting, ({ paymentId }) => paymentId)
   const refusalOf = (payment: SetAsidePayment): string | null => {
-    if (byPayment.get(payment.paymentId)!.some(({ recipients }) => recipients !== payment.recipients))
+    if (byPayment.get(payment.paymentId)!.some(({ recipientLists }) => recipientLists !== payment.recipientLists))
       return `payment ${payment.paymentId} is set aside for several monitors; name the monitor or the dead letter that should get it`
-    if (named.paymentId !== undefined || !isListedAgain(catalog, network, payment.recipient!)) return null
+    if (named.paymentId !== undefined || !isListedAgain(catalog, payment)) return null
     return `${named.recipient} has been listed again, so it may have a new owner; send each of its payments by its ID`
   }
-  const own = waiting.filter((payment) => payment.network === network)
+  // A decision covers all ledgers of a monitor, so a sink does not narrow it. A group has one code.
+  const isSelected = (payment: SetAsidePayment) =>
+    payment.network === network && (summary === undefined || summary.endsWith(payment.code))
+  const own = waiting.filter(isSelected)
   const whySkipped: Array<string> = []
   let delivered = 0
   for (const payment of own) {

@@ -10,6 +10,7 @@ export const statements: Statements = ({ text, keyed }) => [
     state ${text} not null,
     recipient ${text},
     recipient_lists ${text} not null,
+    is_arrival integer not null,
     primary_pos bigint not null,
     secondary_pos bigint not null,
     match_id ${text} not null,

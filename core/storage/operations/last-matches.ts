@@ -16,7 +16,7 @@ export interface LastMatchOperations {
     monitor: string,
     withPayments: string,
   ) => Read<{ readonly any: number; readonly withoutPayment: number }>
-  /** @internal Counts the canonical matches after a cursor that are payments, for each revision of a monitor. */
+  /** @internal Counts the canonical payments in the feed after a cursor, for each revision of a monitor. */
   readonly paymentsAfter: (
     network: string,
     after: Cursor,
@@ -31,7 +31,8 @@ export const lastMatchSql = {
       AND payload NOT LIKE ${withPayment()} THEN primary_pos END)
     FROM matches ${indexedBy("matches_monitor_position")} WHERE network = $1 AND monitor = $2 AND ended = 0`,
   paymentsAfter: sql`SELECT monitor, revision, count(*) FROM matches ${indexedBy("matches_identity")}
-    WHERE network = $1 AND (primary_pos, secondary_pos) > ($2, $3) AND ended = 0 AND payload LIKE ${withPayment()}
+    WHERE network = $1 AND (primary_pos, secondary_pos) > ($2, $3) AND ended = 0 AND position IS NOT NULL
+    AND payload LIKE ${withPayment()}
     GROUP BY monitor, revision`,
 }
 

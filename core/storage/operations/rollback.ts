@@ -22,7 +22,7 @@ import { readPrunedHistory } from "./pruned-ranges.ts"
 import { pruneSql } from "./pruning.ts"
 import { DROPPED_STATE, liveSinksOf, mayHaveArrived, type Recipient, recipientsOf } from "./recipients.ts"
 import { rollBackEndedDefinitions } from "./set-aside/ended-definitions.ts"
-import { endSetAside } from "./set-aside/rollback.ts"
+import { type EndCause, endSetAside } from "./set-aside/rollback.ts"
 import { presumeReceived } from "./unconfirmed.ts"
 
 /** A pending invalidation. It is stored from the first step of the rollback to the last. */
@@ -145,6 +145,8 @@ function* readInvalidation(network: string): Queries<Invalidation | null> {
   return (yield* INVALIDATION.all(rollbackSql.invalidation, network))[0] ?? null
 }
 
+const causeOf = ({ cause }: Invalidation): EndCause => (cause === BY_OPERATOR ? "rewind" : "reorg")
+
 /** The canonical matches at or after a cursor. */
 const findCanonical = (network: string, { primary, secondary }: Cursor, limit: number) =>
   CANONICAL.all(rollbackSql.standing, network, primary, secondary, limit)
@@ -172,15 +174,16 @@ function* presumedSinks(
  * Retracts matches: drops their undelivered rows and adds a retraction for each sink that may have received them.
  * Returns the number of new feed items.
  *
- * With `keepsQueued`, as while workers run, what is queued is still sent, and its retraction follows it.
+ * At a discard, the workers run on. So what is queued is still sent, and its retraction follows it.
  */
 export function* endMatches(
   network: NetworkRow,
   matches: ReadonlyArray<RowOf<typeof CANONICAL>>,
   terms: EventTerms | undefined,
   now: number,
-  { keepsQueued = false } = {},
+  cause: EndCause,
 ): Writes<number> {
+  const keepsQueued = cause === "discard"
   const published = matches.filter(({ position }) => position !== null).length
   let position = published === 0 ? 0 : network.takePositions(published)
   const pks = matches.map(({ pk }) => pk)
@@ -206,7 +209,7 @@ export function* endMatches(
     ordinary.flatMap(({ seq, state }) => (states.includes(state) ? [seq] : []))
   yield* run(rollbackSql.cancelOrDiscard, now, seqsOf("unconfirmed", ...(keepsQueued ? [] : ["pending", "offered"])))
   yield* run(rollbackSql.endLetters, seqsOf("dead"))
-  yield* endSetAside(network.id, matches, recipients, now)
+  yield* endSetAside(network.id, matches, recipients, cause, now)
 
   for (const { sink, pk } of pks.flatMap(recipients).filter(mayHaveArrived)) {
     const action = actionOf(sink)
@@ -280,7 +283,7 @@ function* retractStep(
   // canonical.
   const members = yield* CANONICAL.all(rollbackSql.standingMembers, id, first.primary, first.secondary, limit)
   const matches = members.length === limit ? [] : yield* findCanonical(id, start, limit - members.length)
-  const published = yield* endMatches(network, [...members, ...matches], terms, now)
+  const published = yield* endMatches(network, [...members, ...matches], terms, now, causeOf(recorded))
   const ended = members.length + matches.length
   const left = limit - ended
   const revived = left === 0 ? 0 : yield* run(letterSql.reviveDead, id, first.primary, first.secondary, left)
@@ -315,7 +318,7 @@ function* finishRollback(
   yield* run(rollbackSql.lowerEffective, network.id, target.primary, target.secondary)
   yield* run(missedBlockSql.lowerMissedBlocks, network.id, target.primary)
   const warnings = yield* rollBackBackfills(network.id, from, target)
-  yield* rollBackEndedDefinitions(network.id, nextOf(from), recorded.cause !== BY_OPERATOR)
+  yield* rollBackEndedDefinitions(network.id, nextOf(from), causeOf(recorded) === "reorg")
   yield* rollBackRecheck(network.id, from)
   yield* rollBackValues(network.id, from)
   // Only hits that were found late, after the retraction steps, remain.

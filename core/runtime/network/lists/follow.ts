@@ -165,9 +165,9 @@ const whenDue = Effect.fnUntraced(function* <R>(
 })
 
 /**
- * Runs a source while it follows the changes of lists, and reads for ended definitions. A change never discards a batch, and delays one only until its
- * head is known, so frequent changes cannot starve the network. What was read without a change is scanned again next to
- * the run.
+ * Runs a source while it follows the changes of lists, and reads for ended definitions. A change never discards a batch, and
+ * delays one only until its head is known, so frequent changes cannot starve the network. What was read without a change is
+ * scanned again next to the run.
  */
 export const withLists = Effect.fnUntraced(function* <E, R>(
   running: RunningSource,

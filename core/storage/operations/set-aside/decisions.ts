@@ -1,5 +1,6 @@
 /* Stores an operator's decision about a payment that is set aside. It covers all ledgers of the payment's monitor. */
 import { Function, Struct } from "effect"
+import { paymentIdOf } from "../../../model/sink-event.ts"
 import { FEED_LEDGER } from "../../../model/set-aside.ts"
 import { emissionOf, type NewMatch } from "../../../rules/gates/emission.ts"
 import { bulk } from "../../bulk.ts"
@@ -10,7 +11,7 @@ import { actionOf, type EventTerms, matchType, OUTBOX_SINK } from "../../events.
 import { LATENESS } from "../../lateness.ts"
 import { isSetAsideSql } from "../../letter-reason.ts"
 import type { NetworkRow } from "../../network-row.ts"
-import { type Queries, run, type Writes } from "../../queries.ts"
+import { all, type Queries, run, type Writes } from "../../queries.ts"
 import { anyOf, MATCH_OF, sql, unindexed } from "../../sql.ts"
 import { NOT_DEAD } from "../dead-letters.ts"
 import { type DeliveryRow, readUndelivered } from "../deliveries.ts"
@@ -19,7 +20,7 @@ import { countActivity } from "../monitor-activity.ts"
 import { type Recipient, recipientsOf } from "../recipients.ts"
 import { endMatches } from "../rollback.ts"
 import { addEvents } from "../unconfirmed.ts"
-import { endLettersOf, paymentIdIn, type PaymentRecord, putPaymentRecord, readPaymentRecords } from "./payments.ts"
+import { endLettersOf, type SetAsideRecord, putSetAsideRecord, readSetAsideRecords } from "./payments.ts"
 import { areRivals } from "./screen.ts"
 
 /** Sends or discards the payment of a dead letter. */
@@ -50,6 +51,7 @@ export const decisionSql = {
     WHERE d.seq = $1 AND ${unindexed("d.network")} = $2 AND d.state = 'dead' AND m.ended = 0 AND ${isSetAsideSql("d.reason")}`,
   // The owners of two networks may decide about the sides of one move at the same moment.
   lockPayment: sql`UPDATE set_aside_payments SET state = state WHERE payment_id = $1`,
+  eventOfMatch: sql`SELECT 1 FROM blockwatcher_events WHERE match_id = $1 AND life = $2 LIMIT 1`,
   publishMatch: sql`UPDATE matches SET position = $2, late = ${String(LATENESS.late)} WHERE pk = $1`,
   waitAgain: sql`UPDATE deliveries SET state = 'unconfirmed', reason = NULL, ${NOT_DEAD} WHERE seq ${anyOf("$1")}`,
 }
@@ -72,11 +74,13 @@ function* send(
   const { ofActions = [], ofSinks = [] } = Object.groupBy(letters, ({ sink }) =>
     actionOf(sink) === null ? "ofSinks" : "ofActions",
   )
-  // Such an action has the match's event already, and gets it when the confirmer releases it.
+  const { pk, id: matchId, life, monitor, cursor } = stored
+  // Such an action gets the match's event when the confirmer releases it. Pruning may have removed that event by now.
+  if (ofActions.length > 0 && (yield* all(decisionSql.eventOfMatch, matchId, life)).length === 0)
+    yield* bulk("addEvents", [{ monitor, pk, matchId, life, primary: cursor.primary, emission: null }], {}, now)
   yield* run(decisionSql.waitAgain, seqsOf(ofActions))
   yield* run(matchRemovalSql.deleteDeliveries, seqsOf(ofSinks))
 
-  const { pk, life } = stored
   const sinks = [...new Set(ofSinks.map(({ sink }) => sink))].filter((sink) => sink !== FEED_LEDGER)
   const match: NewMatch = { ...stored, sinks, isUnsilenced: true }
   const emissions = [emissionOf([{ match, life, pk }], false)]
@@ -103,7 +107,7 @@ function* retract(
   { actions, ...terms }: Decision,
   now: number,
 ): Writes<ReadonlyArray<DeliveryRow>> {
-  yield* endMatches(network, [stored], actions && { ...terms, actions }, now, { keepsQueued: true })
+  yield* endMatches(network, [stored], actions && { ...terms, actions }, now, "discard")
   const recipients = yield* recipientsOf(network.id, [{ pk: stored.pk, keptAt: stored.cursor.primary }])
   const rows: Array<DeliveryRow> = []
   for (const { kind, state, sink, seq } of recipients(stored.pk)) {
@@ -112,11 +116,11 @@ function* retract(
   return rows
 }
 
-function* discardRivals(sent: PaymentRecord, records: ReadonlyArray<PaymentRecord>, now: number): Queries<void> {
+function* discardRivals(sent: SetAsideRecord, records: ReadonlyArray<SetAsideRecord>, now: number): Queries<void> {
   for (const other of records) {
     if (other.monitor === sent.monitor || other.state !== "waiting" || !areRivals(sent, other)) continue
     yield* endLettersOf(other, "discarded", now)
-    yield* putPaymentRecord({ ...other, state: "discarded" })
+    yield* putSetAsideRecord({ ...other, state: "discarded" })
   }
 }
 
@@ -130,7 +134,7 @@ export function* decidePayment(network: NetworkRow, decision: Decision, now: num
   const [stored] = yield* MATCH.all(decisionSql.matchOfSetAside, seq, network.id)
   if (stored === undefined) return result("gone")
   const { pk, id: matchId, monitor, cursor } = stored
-  const paymentId = paymentIdIn(stored.payload)!
+  const paymentId = paymentIdOf(stored.payload)!
   yield* run(decisionSql.lockPayment, paymentId)
   const recipients = yield* recipientsOf(network.id, [{ pk, keptAt: cursor.primary }])
   const letters = recipients(pk).filter((one) => one.isSetAside && one.state === "dead")
@@ -138,9 +142,9 @@ export function* decidePayment(network: NetworkRow, decision: Decision, now: num
   const goesToActions = state === "sent" && letters.some(({ sink }) => sink === OUTBOX_SINK)
   if (goesToActions && !(yield* hasAction(decision, monitor))) return result("noAction")
 
-  const records = yield* readPaymentRecords([paymentId])
+  const records = yield* readSetAsideRecords([paymentId])
   const record = { ...records.find((one) => one.monitor === monitor)!, network: network.id, state, cursor, matchId }
-  yield* putPaymentRecord(record)
+  yield* putSetAsideRecord(record)
   if (state === "discarded") {
     yield* endLettersOf(record, "discarded", now)
     return result("stored", stored.position === null ? [] : yield* retract(network, stored, decision, now))

@@ -10,6 +10,7 @@ import {
   setAsideUnconfirmed,
   type UnconfirmedPage,
   type UnconfirmedPayment,
+  type UnselectedPayment,
 } from "./unconfirmed.ts"
 
 export interface SetAsideOperations {
@@ -24,7 +25,7 @@ export interface SetAsideOperations {
   /** @internal Sets payments aside for the ledgers that still wait for them. */
   readonly setAsideUnconfirmed: (
     owner: Owner,
-    payments: ReadonlyArray<UnconfirmedPayment>,
+    payments: ReadonlyArray<UnselectedPayment>,
     ledgers: LedgerTerms,
   ) => Write<void>
   /** @internal The ended definitions of a network's payment monitors that still have work, oldest first. */

@@ -16,7 +16,7 @@ import { anyOf, FENCE, indexedBy, sql, unindexed } from "../../sql.ts"
 import { NOT_DEAD } from "../dead-letters.ts"
 
 /** What is known of a payment that one monitor has set aside. */
-export interface PaymentRecord {
+export interface SetAsideRecord {
   readonly paymentId: string
   readonly monitor: string
   readonly network: string
@@ -24,15 +24,17 @@ export interface PaymentRecord {
   readonly state: "waiting" | "sent" | "discarded"
   /** The address that it pays, in the form that lists store. Null if the source does not tell. */
   readonly recipient: string | null
-  /** As in `Doubt`. */
-  readonly recipients: string
+  /** As in `PaymentDoubt`. */
+  readonly recipientLists: string
+  /** As in `PaymentDoubt`. */
+  readonly isArrival: boolean
   /** Where it was last found, and as which match. */
   readonly cursor: Cursor
   readonly matchId: string
 }
 
 /** A payment that is or was set aside. */
-export interface SetAsidePayment extends PaymentRecord {
+export interface SetAsidePayment extends SetAsideRecord {
   readonly primary: number
   /** One of its dead letters that can be sent. Null if it is decided, or if a rollback has removed them. */
   readonly letterSeq: number | null
@@ -51,7 +53,8 @@ const s = columnsOf(SetAsidePaymentEntity, "s")
 const FIELDS = {
   ...Struct.omit(s, ["primaryPos", "secondaryPos"]),
   code: s.code.narrow<SetAsideCode>(),
-  state: s.state.narrow<PaymentRecord["state"]>(),
+  state: s.state.narrow<SetAsideRecord["state"]>(),
+  isArrival: s.isArrival.map(Boolean),
   cursor: cursorIn(s),
 }
 const RECORD = rowOf(FIELDS)
@@ -73,13 +76,13 @@ const LISTED = rowOf({
 })
 
 export const setAsideSql = {
-  paymentRecords: sql`SELECT ${RECORD} FROM set_aside_payments s WHERE s.payment_id ${anyOf("$1", "text")}`,
+  setAsideRecords: sql`SELECT ${RECORD} FROM set_aside_payments s WHERE s.payment_id ${anyOf("$1", "text")}`,
   setAsideById: sql`SELECT ${LISTED} FROM set_aside_payments s WHERE s.payment_id = $1`,
   setAsideByRecipient: sql`SELECT ${LISTED} FROM set_aside_payments s WHERE s.recipient = $1`,
   setAsideByBlocks: sql`SELECT ${LISTED} FROM set_aside_payments s WHERE s.network = $1 AND s.primary_pos BETWEEN $2 AND $3`,
-  putPaymentRecord: sql`INSERT INTO set_aside_payments
-      (payment_id, monitor, network, code, state, recipient, recipient_lists, primary_pos, secondary_pos, match_id)
-    VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10) ON CONFLICT (payment_id, monitor) DO UPDATE SET
+  putSetAsideRecord: sql`INSERT INTO set_aside_payments
+      (payment_id, monitor, network, code, state, recipient, recipient_lists, primary_pos, secondary_pos, match_id, is_arrival)
+    VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11) ON CONFLICT (payment_id, monitor) DO UPDATE SET
       network = excluded.network, code = excluded.code, state = excluded.state, primary_pos = excluded.primary_pos,
       secondary_pos = excluded.secondary_pos, match_id = excluded.match_id`,
   setAsideAmong: sql`SELECT d.seq FROM deliveries d
@@ -88,33 +91,25 @@ export const setAsideSql = {
   endSetAsideLetters: sql`UPDATE deliveries SET state = $1, settled_at = $2, ${NOT_DEAD} WHERE seq ${anyOf("$3")}`,
 }
 
-const PAYMENT_ID = /^\{"id":"[^"]*","monitor":"[^"]*","network":"[^"]*","payment_id":("(?:[^"\\]|\\.)*")/
-
-/** The payment id in a match's payload, if it has one. It does not parse the event. */
-export const paymentIdIn = (payload: string): string | undefined => {
-  const quoted = PAYMENT_ID.exec(payload)?.[1]
-  return quoted === undefined ? undefined : JSON.parse(quoted)
-}
-
-/** The recipient in a match's payload, as a `PaymentRecord` has it. */
+/** The recipient in a match's payload, as a `SetAsideRecord` has it. */
 export const recipientIn = (payload: string): string | null => {
   const { payment } = (JSON.parse(payload) as Match).event
   return Predicate.hasProperty(payment, "to") && typeof payment.to === "string" ? normalValue(payment.to) : null
 }
 
 /** The records of these payments, of all monitors. */
-export const readPaymentRecords = (paymentIds: ReadonlyArray<string>): Queries<ReadonlyArray<PaymentRecord>> =>
-  RECORD.all(setAsideSql.paymentRecords, paymentIds)
+export const readSetAsideRecords = (paymentIds: ReadonlyArray<string>): Queries<ReadonlyArray<SetAsideRecord>> =>
+  RECORD.all(setAsideSql.setAsideRecords, paymentIds)
 
-export const putPaymentRecord = (record: PaymentRecord): Queries<number> => {
-  const { paymentId, monitor, network, code, state, recipient, recipients, cursor, matchId } = record
-  const values = [paymentId, monitor, network, code, state, recipient, recipients, cursor.primary, cursor.secondary]
-  return run(setAsideSql.putPaymentRecord, ...values, matchId)
+export const putSetAsideRecord = (record: SetAsideRecord): Queries<number> => {
+  const { paymentId, monitor, network, code, state, recipient, recipientLists, cursor, matchId } = record
+  const values = [paymentId, monitor, network, code, state, recipient, recipientLists, cursor.primary, cursor.secondary]
+  return run(setAsideSql.putSetAsideRecord, ...values, matchId, Number(record.isArrival))
 }
 
 /** Ends the dead letters of the match that a record points to. */
 export function* endLettersOf(
-  { network, cursor, matchId }: PaymentRecord,
+  { network, cursor, matchId }: SetAsideRecord,
   state: "cancelled" | "discarded",
   now: number,
 ): Queries<number> {

@@ -2,40 +2,39 @@
  * Decides, in the commit of matches, which payments are set aside. Live batches, late batches and backfills all pass here,
  * so none of them can send such a payment. The first rule that fits applies:
  *
- * 1. The monitor has set this payment aside before. It is sent, dropped or set aside again, as the operator has decided.
- * 2. Another monitor has sent it, and the two are the sides of a move. It is discarded.
- * 3. It has no doubt, and no other monitor has set it aside. It is an ordinary match.
- * 4. Its block was read before the upgrade, so it may have been settled by hand. It is treated as it was then.
- * 5. Another monitor gives it to a ledger, and its block is not in doubt. It is left to that monitor.
- * 6. It was credited before a rewind, and only a token's removal or another monitor speaks against it. It is sent again.
- * 7. Otherwise it is set aside.
+ * 1. Only an ended definition has found it, and a current monitor has delivered it or set it aside. It is dropped.
+ * 2. The monitor has set it aside before, perhaps under a former id. It is sent, dropped or set aside again, as decided.
+ * 3. It is in doubt because of a move, and the other side has sent it. It is discarded.
+ * 4. It has no doubt, and no other monitor has set it aside. It is an ordinary match.
+ * 5. Its block was read before the upgrade, so it may have been settled by hand. It is treated as it was then.
+ * 6. Another monitor gives it to a ledger, and its block is not in doubt. It is left to that monitor.
+ * 7. It was credited before a rewind, and only a token's removal or another monitor speaks against it. It is sent again.
+ * 8. Otherwise it is set aside.
  *
  * For example, Bob's address has moved from `customers` to `company`. His next payment has a doubt for the monitor of
- * `customers`, and is a plain match for that of `company`, so rule 5 drops the first. If `company` does not accept his token,
- * rule 7 sets it aside.
+ * `customers`, and is a plain match for that of `company`, so rule 6 drops the first. If `company` does not accept his token,
+ * rule 8 sets it aside.
  */
-import { type Doubt, FEED_LEDGER } from "../../../model/set-aside.ts"
+import { paymentIdOf } from "../../../model/sink-event.ts"
+import { type PaymentDoubt, FEED_LEDGER } from "../../../model/set-aside.ts"
 import type { Emission, NewMatch } from "../../../rules/gates/emission.ts"
 import { letterReason } from "../../letter-reason.ts"
 import { all, type Queries } from "../../queries.ts"
 import { anyOf, indexedBy, sql } from "../../sql.ts"
 import { newestLives } from "../newest-lives.ts"
-import { mayHaveArrived, type Recipient, recipientsOf } from "../recipients.ts"
-import {
-  endLettersOf,
-  paymentIdIn,
-  type PaymentRecord,
-  putPaymentRecord,
-  readPaymentRecords,
-  recipientIn,
-} from "./payments.ts"
+import { recipientsOf } from "../recipients.ts"
+import { endLettersOf, type SetAsideRecord, putSetAsideRecord, readSetAsideRecords, recipientIn } from "./payments.ts"
 
 /** Tells a commit who keeps a ledger. */
 export interface LedgerTerms {
   /** Whether a sink or an action is of a kind that can keep a ledger, unlike a chat. */
   readonly mayKeep: (recipient: string) => boolean
+  /** The other networks of the chain. */
+  readonly siblings: () => ReadonlyArray<string>
   /** What is known of a monitor that has a ledger, or undefined for any other. */
-  readonly monitorOf: (monitor: string) => (Pick<Doubt, "recipients"> & { readonly isFeed: boolean }) | undefined
+  readonly monitorOf: (
+    monitor: string,
+  ) => (Pick<PaymentDoubt, "recipientLists"> & { readonly isFeed: boolean }) | undefined
 }
 
 export const screenSql = {
@@ -51,29 +50,31 @@ interface Found {
   readonly paymentId: string
   /** The ledgers that this commit would give it to. */
   readonly ledgers: ReadonlyArray<string>
-  readonly recipients: string
+  readonly recipientLists: string
 }
 
-/** A match that gives a payment to a sink or action that keeps a ledger, or at least to the feed. */
+/** A match that gives a payment to some ledgers, or with none of them to the feed. */
 interface Delivered {
   readonly id: string
-  readonly isOnlyInFeed: boolean
+  readonly network: string
+  readonly ledgers: ReadonlyArray<string>
 }
 
 /** What becomes of a payment, and the record to store if it has one. */
 interface Verdict {
   readonly outcome: "pass" | "drop" | "setAside"
-  readonly record?: Pick<PaymentRecord, "code" | "state">
+  readonly record?: Pick<SetAsideRecord, "code" | "state" | "isArrival">
 }
 
 const PASS: Verdict = { outcome: "pass" }
 const DROP: Verdict = { outcome: "drop" }
 
+type Side = Pick<SetAsideRecord, "isArrival" | "recipientLists">
+
 /** Whether two monitors that have set one payment aside are the two sides of a move, so that only one may get it. */
-export const areRivals = (
-  a: Pick<PaymentRecord, "code" | "recipients">,
-  b: Pick<PaymentRecord, "code" | "recipients">,
-): boolean => a.recipients !== b.recipients && [a.code, b.code].includes("list_change_unsure")
+export const areRivals = (a: Side, b: Side): boolean =>
+  (a.isArrival || b.isArrival) &&
+  new Set(a.recipientLists.split(",")).isDisjointFrom(new Set(b.recipientLists.split(",")))
 
 const paymentsAmong = (emissions: ReadonlyArray<Emission>, { mayKeep, monitorOf }: LedgerTerms): Array<Found> => {
   const monitors = new Map<string, ReturnType<typeof monitorOf>>()
@@ -81,39 +82,40 @@ const paymentsAmong = (emissions: ReadonlyArray<Emission>, { mayKeep, monitorOf 
     const { match, pk } = emission.members[0]!
     if (!monitors.has(match.monitor)) monitors.set(match.monitor, monitorOf(match.monitor))
     const monitor = monitors.get(match.monitor)
-    const recipients = (match.doubt ?? monitor)?.recipients
-    const paymentId = recipients === undefined || match.failure !== undefined ? undefined : paymentIdIn(match.payload)
-    if (recipients === undefined || paymentId === undefined) return []
+    const recipientLists = (match.doubt ?? monitor)?.recipientLists
+    const paymentId =
+      recipientLists === undefined || match.failure !== undefined ? undefined : paymentIdOf(match.payload)
+    if (recipientLists === undefined || paymentId === undefined) return []
     const toFeed = monitor?.isFeed === true && pk === undefined ? [FEED_LEDGER] : []
     const ledgers = [...new Set([...emission.sinks.filter(mayKeep), ...toFeed])]
-    return { emission, match, paymentId, ledgers, recipients }
+    return { emission, match, paymentId, ledgers, recipientLists }
   })
 }
 
-/** The stored matches that deliver payments in the blocks of these, by the payment's id. */
-function* readDelivered(
-  networks: Iterable<string>,
-  found: ReadonlyArray<Found>,
-  { mayKeep }: LedgerTerms,
+/** The stored matches on a network's chain that deliver these payments, by the payment's id. */
+export function* readDelivered(
+  network: string,
+  payments: ReadonlyArray<{ readonly paymentId: string; readonly match: Pick<NewMatch, "cursor"> }>,
+  { mayKeep, siblings }: LedgerTerms,
 ): Queries<Map<string, Array<Delivered>>> {
   const delivered = new Map<string, Array<Delivered>>()
-  const primaries = [...new Set(found.map(({ match }) => match.cursor.primary))]
-  const wanted = new Set(found.map(({ paymentId }) => paymentId))
-  for (const network of networks) {
+  const primaries = [...new Set(payments.map(({ match }) => match.cursor.primary))]
+  const wanted = new Set(payments.map(({ paymentId }) => paymentId))
+  for (const on of [network, ...siblings()]) {
     type Row = [pk: number, id: string, keptAt: number, position: number | null, payload: string]
-    const rows = (yield* all<Row>(screenSql.matchesOfBlocks, network, primaries)).flatMap(
+    const rows = (yield* all<Row>(screenSql.matchesOfBlocks, on, primaries)).flatMap(
       ([pk, id, keptAt, position, payload]) => {
-        const paymentId = paymentIdIn(payload)
+        const paymentId = paymentIdOf(payload)
         return position !== null && paymentId !== undefined && wanted.has(paymentId)
           ? { pk, id, keptAt, paymentId }
           : []
       },
     )
-    const recipients = yield* recipientsOf(network, rows)
+    const recipients = yield* recipientsOf(on, rows)
     for (const { pk, id, paymentId } of rows) {
       const ledgers = recipients(pk).filter(({ sink }) => mayKeep(sink))
-      if (ledgers.some(({ isSetAside }) => isSetAside)) continue
-      delivered.getOrInsert(paymentId, []).push({ id, isOnlyInFeed: ledgers.length === 0 })
+      if (ledgers.some(({ isSetAside, state }) => isSetAside || state === "cancelled")) continue
+      delivered.getOrInsert(paymentId, []).push({ id, network: on, ledgers: ledgers.map(({ sink }) => sink) })
     }
   }
   return delivered
@@ -123,20 +125,31 @@ function* readDelivered(
 function* wasCredited(network: string, match: NewMatch, { mayKeep, monitorOf }: LedgerTerms): Queries<boolean> {
   const stored = (yield* newestLives(network, [match])).get(match.id)
   if (stored === undefined) return false
-  const all = (yield* recipientsOf(network, [{ pk: stored.pk, keptAt: match.cursor.primary }]))(stored.pk)
-  const ledgers = all.filter(({ sink, kind }: Recipient) => kind === "match" && mayKeep(sink))
-  return ledgers.length === 0 ? monitorOf(match.monitor)?.isFeed === true : ledgers.every(mayHaveArrived)
+  const recipients = (yield* recipientsOf(network, [{ pk: stored.pk, keptAt: match.cursor.primary }]))(stored.pk)
+  const ledgers = recipients.filter(({ sink, kind }) => kind === "match" && mayKeep(sink))
+  if (ledgers.length === 0) return monitorOf(match.monitor)?.isFeed === true
+  return ledgers.every(({ state }) => state === "delivered")
 }
 
-/** Whether another of these matches delivers a payment. The feed counts only if it is this monitor's ledger too. */
-const isAmong = (others: ReadonlyArray<Delivered> | undefined, { match, ledgers }: Found): boolean =>
-  others?.some(({ id, isOnlyInFeed }) => id !== match.id && (!isOnlyInFeed || ledgers.includes(FEED_LEDGER))) ?? false
+/** Rule 6. The feed counts only if it is this monitor's ledger too, so that a chat message never replaces a credit. */
+const isLeftToOther = ({ match, ledgers }: Found, delivered: ReadonlyArray<Delivered>, network: string): boolean => {
+  const { code = "list_change_unsure", isAcrossNetworks, isDeliveredElsewhere } = match.doubt ?? {}
+  const others = delivered.filter(
+    (one) => one.id !== match.id && (one.ledgers.length > 0 || ledgers.includes(FEED_LEDGER)),
+  )
+  // The other side of a move may have credited it before the move.
+  if (code === "list_change_unsure") return isAcrossNetworks === true && others.some((one) => one.network !== network)
+  // A monitor that records all transfers says nothing about whether this one is a deposit.
+  if (code === "former_sender")
+    return others.some((one) => ledgers.every((ledger) => ledger === FEED_LEDGER || one.ledgers.includes(ledger)))
+  return isDeliveredElsewhere === true || others.length > 0
+}
 
-/** Rule 1. What no current definition selects is not credited again without an operator. */
-const verdictByRecord = ({ code, state }: PaymentRecord, doubt: Doubt | undefined): Verdict => {
-  if (state === "discarded") return { outcome: "drop", record: { code, state } }
-  if (state === "sent" && !doubt?.isOfEndedDefinition) return { outcome: "pass", record: { code, state } }
-  return { outcome: "setAside", record: { code, state: "waiting" } }
+/** Rule 2. What no current definition selects is not credited again without an operator. */
+const verdictByRecord = (record: SetAsideRecord, doubt: PaymentDoubt | undefined): Verdict => {
+  if (record.state === "discarded") return { outcome: "drop", record }
+  if (record.state === "sent" && !doubt?.isOfEndedDefinition) return { outcome: "pass", record }
+  return { outcome: "setAside", record: { ...record, state: "waiting" } }
 }
 
 /** The emission that is left of a payment which no ledger gets now. It is empty if nobody gets anything. */
@@ -161,55 +174,72 @@ export function* screenPayments(
 ): Queries<ReadonlyArray<Emission>> {
   if (terms === undefined) return emissions
   const payments = paymentsAmong(emissions, terms)
-  const stored = yield* readPaymentRecords([...new Set(payments.map(({ paymentId }) => paymentId))])
+  const stored = yield* readSetAsideRecords([...new Set(payments.map(({ paymentId }) => paymentId))])
   const records = Map.groupBy(stored, ({ paymentId }) => paymentId)
   const isPlain = ({ match, paymentId }: Found) => match.doubt === undefined && !records.has(paymentId)
   const doubtful = payments.filter((found) => !isPlain(found))
   if (doubtful.length === 0) return emissions
 
   const [setsAsideFrom] = (yield* all<[number]>(screenSql.setsAsideFrom, network))[0]!
-  const delivered = yield* readDelivered([network], doubtful, terms)
+  const delivered = yield* readDelivered(network, doubtful, terms)
   for (const { paymentId, match, ledgers } of payments.filter(isPlain)) {
-    const isOnlyInFeed = ledgers.every((ledger) => ledger === FEED_LEDGER)
-    delivered.getOrInsert(paymentId, []).push({ id: match.id, isOnlyInFeed })
+    const sinks = ledgers.filter((ledger) => ledger !== FEED_LEDGER)
+    delivered.getOrInsert(paymentId, []).push({ id: match.id, network, ledgers: sinks })
   }
-  const siblings = new Set(doubtful.flatMap(({ match }) => match.doubt?.siblings ?? []))
-  const onSiblings = yield* readDelivered(siblings, doubtful, terms)
 
-  function* verdictOf(found: Found, own: PaymentRecord | undefined): Queries<Verdict> {
-    const { match, paymentId, recipients } = found
+  /** The records of other monitors with the same lists of recipients, which exist or not. A rename makes such a pair. */
+  const namesakesOf = ({ match, paymentId, recipientLists }: Found, exist: boolean) =>
+    (records.get(paymentId) ?? []).filter(
+      (other) =>
+        other.monitor !== match.monitor &&
+        other.network === network &&
+        other.recipientLists === recipientLists &&
+        (terms.monitorOf(other.monitor) !== undefined) === exist,
+    )
+
+  function* verdictOf(found: Found, earlier: SetAsideRecord | undefined, ledgerTerms: LedgerTerms): Queries<Verdict> {
+    const { match, paymentId, recipientLists } = found
     const { doubt } = match
-    const code = doubt?.code ?? "list_change_unsure"
-    const isLeftToOther = doubt?.isDeliveredElsewhere === true || isAmong(delivered.get(paymentId), found)
-    // The monitor's current definition has found it too, perhaps as another kind of event.
-    if (doubt?.isOfEndedDefinition && isLeftToOther) return DROP
-    if (own !== undefined) return verdictByRecord(own, doubt)
-    if (records.get(paymentId)?.some((other) => other.state === "sent" && areRivals(other, { code, recipients })))
-      return { outcome: "drop", record: { code, state: "discarded" } }
-    const isHit = doubt?.isHit ?? true
+    // Without a doubt, another monitor has set it aside, and its recipient has come here since.
+    const { code = "list_change_unsure", isHit = true } = doubt ?? {}
+    const isArrival = doubt === undefined || doubt.isArrival === true
+    const recordAs = (state: SetAsideRecord["state"]) => ({ code, state, isArrival })
+    const hasOther = isLeftToOther(found, delivered.get(paymentId) ?? [], network)
+    if (doubt?.isOfEndedDefinition && (hasOther || namesakesOf(found, true).length > 0)) return DROP
+    if (earlier !== undefined) return verdictByRecord(earlier, doubt)
+    const sent = records.get(paymentId)?.filter(({ state }) => state === "sent") ?? []
+    if (doubt !== undefined && sent.some((other) => areRivals(other, { isArrival, recipientLists })))
+      return { outcome: "drop", record: recordAs("discarded") }
     if (doubt !== undefined && code !== "no_longer_selected" && match.cursor.primary < setsAsideFrom)
       return isHit ? PASS : DROP
-    if (code === "list_change_unsure") {
-      if (doubt?.siblings !== undefined && isAmong(onSiblings.get(paymentId), found)) return DROP
-    } else if (isLeftToOther) return code === "former_sender" && isHit ? PASS : DROP
+    if (hasOther) return DROP
     const mayBeCreditedAgain = doubt === undefined || (code === "no_longer_selected" && isHit)
-    if (mayBeCreditedAgain && (yield* wasCredited(network, match, terms!)))
-      return doubt === undefined ? PASS : { outcome: "pass", record: { code, state: "sent" } }
-    return found.ledgers.length === 0 ? DROP : { outcome: "setAside", record: { code, state: "waiting" } }
+    if (mayBeCreditedAgain && (yield* wasCredited(network, match, ledgerTerms)))
+      return doubt === undefined ? PASS : { outcome: "pass", record: recordAs("sent") }
+    return found.ledgers.length === 0 ? DROP : { outcome: "setAside", record: recordAs("waiting") }
   }
 
   const replaced = new Map<Emission, ReadonlyArray<Emission>>()
   for (const found of doubtful) {
-    const { emission, match, paymentId, recipients } = found
+    const { emission, match, paymentId, recipientLists } = found
     const { id: matchId, monitor, cursor, payload } = match
-    const own = records.get(paymentId)?.find((record) => record.monitor === monitor)
-    const verdict = yield* verdictOf(found, own)
+    const earlier = records.get(paymentId)?.find((one) => one.monitor === monitor) ?? namesakesOf(found, false)[0]
+    const verdict = yield* verdictOf(found, earlier, terms)
     if (verdict.outcome !== "pass") replaced.set(emission, withoutLedgers(found, verdict))
     if (verdict.record === undefined) continue
-    // A rollback has left a dead letter that names the payment, in case it is not found again.
-    if (own?.state === "sent") yield* endLettersOf(own, "cancelled", now)
+    // The new match takes the place of the earlier one, and of a dead letter that a rollback has left to name the payment.
+    if (earlier !== undefined && emission.members[0]!.pk === undefined) yield* endLettersOf(earlier, "cancelled", now)
     const recipient = recipientIn(payload)
-    yield* putPaymentRecord({ ...verdict.record, paymentId, monitor, network, recipient, recipients, cursor, matchId })
+    yield* putSetAsideRecord({
+      ...verdict.record,
+      paymentId,
+      monitor,
+      network,
+      recipient,
+      recipientLists,
+      cursor,
+      matchId,
+    })
   }
   return emissions.flatMap((emission) => replaced.get(emission) ?? emission)
 }

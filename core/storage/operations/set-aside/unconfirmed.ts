@@ -1,5 +1,6 @@
 /* Sets aside the payments that an edit has stopped selecting while they waited for the confirmations of a ledger. */
 import { Struct } from "effect"
+import { paymentIdOf } from "../../../model/sink-event.ts"
 import type { Cursor } from "../../../model/cursor.ts"
 import { bulk } from "../../bulk.ts"
 import { columnsOf, cursorIn, rowOf } from "../../columns.ts"
@@ -9,9 +10,10 @@ import { type Queries, run, type Writes } from "../../queries.ts"
 import { sql } from "../../sql.ts"
 import { withPayment } from "../last-matches.ts"
 import { recipientsOf } from "../recipients.ts"
+import { rollbackSql } from "../rollback.ts"
 import { UNCONFIRMED_MATCHES } from "../unconfirmed.ts"
-import { paymentIdIn, putPaymentRecord, readPaymentRecords, recipientIn } from "./payments.ts"
-import type { LedgerTerms } from "./screen.ts"
+import { putSetAsideRecord, readSetAsideRecords, recipientIn } from "./payments.ts"
+import { type LedgerTerms, readDelivered } from "./screen.ts"
 
 /** A payment that waits for the confirmations of a sink or an action. */
 export interface UnconfirmedPayment {
@@ -57,27 +59,47 @@ export const readUnconfirmedPayments = (
   return PAYMENT.all(unconfirmedPaymentSql.unconfirmedPayments, network, recipient, upTo, ...place, limit)
 }
 
-/** Turns the unconfirmed deliveries of these payments into dead letters, for all ledgers, unless an operator has sent them. */
+/** A payment that its monitor no longer selects. */
+export interface UnselectedPayment extends UnconfirmedPayment {
+  /** Whether another monitor with a ledger selects it. */
+  readonly isSelectedByOther: boolean
+}
+
+/**
+ * Turns the unconfirmed deliveries of these payments into dead letters, for all ledgers, unless an operator has sent them.
+ *
+ * If another monitor selects one, it is credited once without an operator. Either that monitor has a match of its own, and
+ * these deliveries are cancelled. Or it has begun after the block, as after a rename, and they stay.
+ */
 export function* setAsideUnconfirmed(
   network: string,
-  payments: ReadonlyArray<UnconfirmedPayment>,
-  { mayKeep, monitorOf }: LedgerTerms,
+  payments: ReadonlyArray<UnselectedPayment>,
+  terms: LedgerTerms,
   now: number,
 ): Writes<void> {
   const code = "no_longer_selected"
-  for (const { pk, id: matchId, monitor, cursor, payload } of payments) {
-    const paymentId = paymentIdIn(payload)!
-    const records = yield* readPaymentRecords([paymentId])
+  for (const match of payments) {
+    const { pk, id: matchId, monitor, cursor, payload } = match
+    const paymentId = paymentIdOf(payload)!
+    const records = yield* readSetAsideRecords([paymentId])
     if (records.some((record) => record.monitor === monitor && record.state === "sent")) continue
-    const all = (yield* recipientsOf(network, [{ pk, keptAt: cursor.primary }]))(pk)
-    const waiting = all.filter(({ state, sink }) => state === "unconfirmed" && mayKeep(sink))
+    const recipients = (yield* recipientsOf(network, [{ pk, keptAt: cursor.primary }]))(pk)
+    const waiting = recipients.flatMap(({ seq, state, sink }) =>
+      state === "unconfirmed" && terms.mayKeep(sink) ? seq : [],
+    )
     if (waiting.length === 0) continue
+    if (match.isSelectedByOther) {
+      const delivered = (yield* readDelivered(network, [{ paymentId, match }], terms)).get(paymentId) ?? []
+      if (delivered.some(({ id, ledgers }) => id !== matchId && ledgers.length > 0))
+        yield* run(rollbackSql.cancelOrDiscard, now, waiting)
+      continue
+    }
     const nextDied = yield* bulk("takeNumbers", "died", waiting.length)
     const reason = letterReason.set_aside(code, paymentId)
-    for (const { seq } of waiting)
+    for (const seq of waiting)
       yield* run(unconfirmedPaymentSql.setAsideUnconfirmed, seq, now, nextDied(), monitor, reason)
-    const recipients = monitorOf(monitor)?.recipients ?? ""
-    const about = { paymentId, monitor, network, recipient: recipientIn(payload), recipients, cursor, matchId }
-    yield* putPaymentRecord({ ...about, code, state: "waiting" })
+    const recipientLists = terms.monitorOf(monitor)?.recipientLists ?? ""
+    const about = { paymentId, monitor, network, recipient: recipientIn(payload), recipientLists, cursor, matchId }
+    yield* putSetAsideRecord({ ...about, code, state: "waiting", isArrival: false })
   }
 }
