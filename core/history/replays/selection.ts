@@ -2,8 +2,10 @@ import { unescape } from "node:querystring"
 import { Effect } from "effect"
 import type { Catalog } from "../../definitions/catalog/catalog.ts"
 import { NotFound } from "../../definitions/error.ts"
+import { FEED_LEDGER } from "../../model/set-aside.ts"
 import type { LetterFilter } from "../../storage/dead-letter.ts"
 import type { StorageError } from "../../storage/error.ts"
+import { actionOf } from "../../storage/events.ts"
 import { type LetterGroup, Storage } from "../../storage/storage.ts"
 
 /** Selects the dead letters for which all of its keys hold. */
@@ -54,7 +56,8 @@ export const filterOf = Effect.fnUntraced(function* (
   )
   if (network !== undefined && !catalog.networks.has(network) && (yield* counts).length === 0)
     yield* refuseUnless(network, `network "${network}"`, catalog.networks.keys())
-  if (sink !== undefined && !sinks.includes(sink))
+  // The feed and single actions are no sinks, but a page that shows their payments must outlast the last one.
+  if (sink !== undefined && !sinks.includes(sink) && sink !== FEED_LEDGER && actionOf(sink) === null)
     yield* refuseUnless(sink, `sink "${sink}"`, [...sinks, ...(yield* counts).map((count) => count.sink)])
   const home = monitor === undefined ? undefined : catalog.monitors.get(monitor)?.stored.definition.network
   if (monitor !== undefined && (home === undefined || home !== (network ?? home))) {
