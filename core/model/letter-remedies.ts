@@ -17,5 +17,7 @@ export const LETTER_REMEDIES: Readonly<Record<string, string>> = {
     "A read or a function failed, so these events may not match. Repair it. A replay of the group then sends only the matches.",
   predicate: MONITOR_FAILED,
   gate: MONITOR_FAILED,
+  set_aside:
+    "No ledger gets these payments until you decide. Send or discard each one. A replay of the group sends none.",
   permanent: "Fix the sink or its receiver, then replay.",
 }

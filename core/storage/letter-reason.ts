@@ -31,6 +31,9 @@ export const setAsideIn = (reason: string): { readonly code: SetAsideCode; reado
   return code === undefined ? undefined : { code: code as SetAsideCode, paymentId: paymentId! }
 }
 
+/** The words at the end of the reason of a payment that is set aside. */
+export const setAsideDetail = (reason: string): string => reason.slice(reason.lastIndexOf(": ") + 2)
+
 /**
  * The reason of a delivery that died behind a failed retraction. It follows the class of the retraction's own failure.
  */

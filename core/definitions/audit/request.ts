@@ -53,6 +53,8 @@ const NAMES = new Set([
   "address",
   "to",
   "moveTo",
+  "recipient",
+  "paymentId",
 ])
 
 const isResourceId = Schema.is(ResourceId)

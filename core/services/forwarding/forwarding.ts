@@ -66,6 +66,8 @@ const forwardActions = Effect.gen(function* () {
   return Actions.of({ ...local, ...forwarded })
 })
 
+const REPLAY_OPTIONS = ["sendUnjudged", "recipient", "paymentId"] as const
+
 /** `DeadLetters` for a whole cluster. */
 const forwardDeadLetters = Effect.gen(function* () {
   const local = yield* DeadLetters
@@ -74,8 +76,8 @@ const forwardDeadLetters = Effect.gen(function* () {
   const list = owners.serve(operations.deadLetters, (network, request) => local.list({ ...request, network }))
   const replay = owners.serve(operations.replayDeadLetter, (_, { id, ...options }) => local.replay(id, options))
   const replayHere = (network: string, input: typeof operations.replaySelection.input.Type) => {
-    const { first, after, sendUnjudged = false, ...selection } = input
-    return local.replayAll({ ...selection, network }, first, after, { sendUnjudged })
+    const selection = { ...Struct.omit(input, ["first", "after", ...REPLAY_OPTIONS]), network }
+    return local.replayAll(selection, input.first, input.after, Struct.pick(input, REPLAY_OPTIONS))
   }
   const replaySelection = owners.serve(operations.replaySelection, replayHere)
   const discard = owners.serve(operations.discardDeadLetter, (_, id) => local.discard(id))

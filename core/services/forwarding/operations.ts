@@ -1,8 +1,9 @@
-import { Schema } from "effect"
+import { Schema, Struct } from "effect"
 import { deliveryStates } from "../../actions/store/views.ts"
 import { InvalidPosition, NotFound, NotReplayable, Refused } from "../../definitions/error.ts"
 import { Confirmations } from "../../model/confirmations.ts"
 import { Cursor } from "../../model/cursor.ts"
+import { SET_ASIDE_REASONS } from "../../model/set-aside.ts"
 
 /**
  * Something that one server asks of another. Releases with the same tables must understand each other, so an answer may
@@ -143,6 +144,9 @@ const DeadLetter = Schema.Struct({
   replayable: Schema.Boolean,
   whyNot: Schema.NullOr(Schema.Union([NotReplayable.fields.code, Schema.Literal("CONFLICT")])),
   warning: optional(Schema.String),
+  setAside: optional(
+    Schema.Struct({ code: Schema.Literals(Struct.keys(SET_ASIDE_REASONS)), paymentId: Schema.String }),
+  ),
 })
 
 const letterFilter = {
@@ -315,7 +319,13 @@ const selection = { ...letterFilter, group: optional(Schema.String) }
 export const replaySelection = {
   ...stepwise,
   name: "replaySelection",
-  input: Schema.Struct({ ...selection, ...page, sendUnjudged: optional(Schema.Boolean) }),
+  input: Schema.Struct({
+    ...selection,
+    ...page,
+    sendUnjudged: optional(Schema.Boolean),
+    recipient: optional(Schema.String),
+    paymentId: optional(Schema.String),
+  }),
   output: Schema.Struct({
     delivered: Schema.Int,
     matched: optional(Schema.Int),

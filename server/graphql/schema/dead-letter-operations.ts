@@ -45,7 +45,7 @@ const DeadLetterReplaysType = builder.objectRef<ReplayCounts>("DeadLetterReplays
     }),
     skipped: t.exposeInt("skipped", {
       description:
-        "Dead letters that were not sent: they are not replayable, their sink is down, paused, FAILED or " +
+        "Dead letters that were not sent: they are not replayable or are set aside, their sink is down, paused, FAILED or " +
         "missing, or another operation on the network interrupted the replay. Includes all dead letters of an " +
         "unavailable sink.",
     }),
@@ -79,7 +79,8 @@ mutation("replayDeadLetter", {
     "replay continues if the client disconnects. The receiver gets the same id and bytes, with a new " +
     "`blockwatcher-attempt`. CONFLICT while the sink is paused, FAILED or missing. RETRACTED, " +
     "NO_REPLAY_RETRACTED or NO_REPLAY_PAYLOAD as shown in `whyNot`. An event on which a read, the predicate or " +
-    "the gate failed is judged anew for all its sinks, and sent only if it matches.",
+    "the gate failed is judged anew for all its sinks, and sent only if it matches. A payment that is set aside " +
+    "is queued for all ledgers of its monitor.",
   args: {
     id: arg.id({ description: "The dead letter's id." }),
     sendUnjudged: arg.boolean({
@@ -97,7 +98,8 @@ mutation("replayDeadLetters", {
     "Replays dead letters, oldest first and one at a time per sink. If a sink is down, its remaining dead " +
     "letters are skipped after one has used up its retries and three more attempts have failed. " +
     "Without `network`, the networks take turns, and one that cannot replay now is skipped. " +
-    "An event on which a read, the predicate or the gate failed is judged anew, and sent only if it matches.",
+    "An event on which a read, the predicate or the gate failed is judged anew, and sent only if it matches. " +
+    "A payment that is set aside is skipped, unless `recipient` or `paymentId` names it.",
   args: {
     ...SELECTION,
     first: arg.int({
@@ -113,10 +115,16 @@ mutation("replayDeadLetters", {
       required: false,
       description: "Sends events that were not evaluated as they are, although they may not be matches.",
     }),
+    recipient: arg.string({
+      required: false,
+      description:
+        "Sends only the payments to this address that are set aside. They are skipped if it is listed again.",
+    }),
+    paymentId: arg.id({ required: false, description: "Sends only this payment, which is set aside." }),
   },
   resolve: (args) => {
     const count = replayCount(args.first)
-    const options = defined({ sendUnjudged: args.sendUnjudged })
+    const options = defined({ sendUnjudged: args.sendUnjudged, recipient: args.recipient, paymentId: args.paymentId })
     return DeadLetters.use((letters) => letters.replayAll(selectionOf(args), count, args.after, options))
   },
 })
@@ -126,7 +134,8 @@ mutation("discardDeadLetter", {
   type: "Boolean",
   description:
     "Discards a dead letter without sending it. The sink still gets any later retraction, because the match " +
-    "may have reached the receiver. Read its `warning` first.",
+    "may have reached the receiver. Read its `warning` first. A payment that is set aside is discarded for good, " +
+    "for all ledgers of its monitor.",
   args: { id: arg.id({ description: "The dead letter's id." }) },
   resolve: ({ id }) => DeadLetters.use((letters) => letters.discard(id)).pipe(Effect.as(true)),
 })
@@ -135,7 +144,8 @@ mutation("discardDeadLetters", {
   scope: "admin",
   type: "Int",
   description:
-    "Discards the dead letters that pass the filter now, except those that are being replayed. Returns how many.",
+    "Discards the dead letters that pass the filter now, except those that are being replayed. Returns how many. " +
+    "That includes payments that are set aside.",
   args: {
     ...SELECTION,
     all: arg.boolean({

@@ -6,8 +6,8 @@ import {
   DeadLetters,
   type LetterSelection,
 } from "../../../core/services/dead-letters.ts"
-import { matchBody, retractedBody } from "../../../core/model/sink-event.ts"
-import { codeOfReason } from "../../../core/storage/letter-reason.ts"
+import { type Match, matchBody, retractedBody } from "../../../core/model/sink-event.ts"
+import { codeOfReason, setAsideDetail } from "../../../core/storage/letter-reason.ts"
 import { builder } from "../builder.ts"
 import { defined, pageSize } from "../input.ts"
 import { arg } from "../mutation.ts"
@@ -49,12 +49,49 @@ export const selectionOf = ({
 }: InputShapeFromFields<typeof SELECTION>): LetterSelection =>
   defined({ network, sink, monitor, kind: kind && KINDS[kind], ended, group })
 
+/** A payment that is set aside, with the fields of its event's `payment`. */
+type SetAside = NonNullable<DeadLetter["setAside"]> & { readonly reason: string } & Partial<
+    Record<"asset" | "amount" | "from" | "to" | "transaction", string | null>
+  >
+
+const setAsideOf = ({ setAside, payload, reason }: DeadLetter): SetAside | null => {
+  if (setAside === undefined) return null
+  const payment = payload === null ? null : (JSON.parse(payload) as Match).event["payment"]
+  return { ...(payment as object | null), ...setAside, reason: setAsideDetail(reason) }
+}
+
+const SetAsideType = builder.objectRef<SetAside>("SetAside").implement({
+  description: "A payment that waits for an operator to send or discard it.",
+  fields: (t) => ({
+    code: t.exposeString("code", {
+      description: "Why: `former_recipient`, `former_sender`, `list_change_unsure` or `no_longer_selected`.",
+    }),
+    reason: t.exposeString("reason", { description: "Why, in words." }),
+    paymentId: t.exposeID("paymentId", { description: "The payment's id." }),
+    asset: t.exposeString("asset", { nullable: true, description: "The token's address; null for the coin." }),
+    amount: t.exposeString("amount", {
+      nullable: true,
+      description: "In the asset's smallest unit, in decimal digits. Null if `payload` is.",
+    }),
+    sender: t.exposeString("from", { nullable: true, description: "Null if it has none, as on Bitcoin." }),
+    recipient: t.exposeString("to", {
+      nullable: true,
+      description: "The address that was paid. Null if `payload` is.",
+    }),
+    transaction: t.exposeString("transaction", { nullable: true, description: "Its transaction, if it has one." }),
+  }),
+})
+
 export const DeadLetterType = builder.objectRef<DeadLetter>("DeadLetter").implement({
-  description: "A delivery that failed permanently or used up its retries. Kept until it is replayed or discarded.",
+  description:
+    "A delivery that failed permanently or used up its retries, or a payment that is set aside. Kept until it is replayed or discarded.",
   fields: (t) => ({
     id: t.exposeID("id", { description: "Stable." }),
     network: t.exposeID("network", { description: "The match's network." }),
-    sink: t.exposeID("sink", { description: "The sink that it was meant for." }),
+    sink: t.exposeID("sink", {
+      description:
+        "The sink that it was meant for, `actions/NAME` for one action, or `(feed)` if the feed is the ledger.",
+    }),
     monitor: t.exposeID("monitor", { description: "The monitor that matched." }),
     matchId: t.exposeID("matchId", { description: "The match's id." }),
     cursor: t.field({
@@ -97,6 +134,13 @@ export const DeadLetterType = builder.objectRef<DeadLetter>("DeadLetter").implem
       description: "What discarding it would lose. It is set for a retraction whose match is not back on the chain.",
       resolve: ({ warning }) => warning ?? null,
     }),
+    setAside: t.field({
+      type: SetAsideType,
+      nullable: true,
+      description:
+        "Set if it is a payment that is set aside. A replay or discard decides it for all ledgers of its monitor.",
+      resolve: setAsideOf,
+    }),
   }),
 })
 
@@ -136,7 +180,7 @@ const DeadLetterGroupType = builder.objectRef<DeadLetterGroup>("DeadLetterGroup"
   description: "The dead letters of one sink that have one cause.",
   fields: (t) => ({
     group: t.exposeID("id", { description: "Pass it as `group` to list, replay or discard them." }),
-    sink: t.exposeID("sink", { description: "The sink that they were meant for." }),
+    sink: t.exposeID("sink", { description: "The sink that they were meant for, as in `DeadLetter.sink`." }),
     cause: t.exposeString("summary", { description: "How their reasons start, such as `permanent: HTTP 401 from …`." }),
     code: t.string({
       description: "A stable name for the kind of cause, such as `throttled` or `permanent`.",

@@ -1,3 +1,4 @@
+import { setAsideIn } from "../../../core/storage/letter-reason.ts"
 import type { ActionOutcome } from "../../../core/storage/operations/match-actions.ts"
 import type { DeliveryProgress, MatchDelivery } from "../../../core/storage/storage.ts"
 import { builder } from "../builder.ts"
@@ -77,6 +78,10 @@ export const DeliveryType = builder.objectRef<MatchDelivery>("Delivery").impleme
     deadLetter: t.exposeID("deadLetter", {
       nullable: true,
       description: "The id of its dead letter, while it is one.",
+    }),
+    isSetAside: t.boolean({
+      description: "Whether its dead letter is a payment that is set aside.",
+      resolve: ({ deadLetter, reason }) => deadLetter !== null && setAsideIn(reason ?? "") !== undefined,
     }),
     retraction: t.expose("retraction", {
       type: RetractionType,

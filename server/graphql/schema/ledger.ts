@@ -5,10 +5,12 @@ import type { AppliedMatch } from "../../../core/actions/operate/applied-matches
 import { BY_HAND_FIELD } from "../../../core/actions/repair/survey.ts"
 import type { DeliveredMatch } from "../../../core/history/feed/lookups.ts"
 import { placeOf } from "../../../core/model/event-place.ts"
+import { SET_ASIDE_REASONS } from "../../../core/model/set-aside.ts"
 import type { Match } from "../../../core/model/sink-event.ts"
 import { Feed } from "../../../core/services/feed.ts"
 import { Resources } from "../../../core/services/resources.ts"
 import type { BlockFate, CreditFate } from "../../../core/services/trials/evidence.ts"
+import type { SetAsidePayment } from "../../../core/storage/operations/set-aside/payments.ts"
 import { hasScope } from "../../access/caller.ts"
 import { factsOf, type MatchFacts, type Transfer } from "../../../core/model/match-facts.ts"
 import { builder } from "../builder.ts"
@@ -128,6 +130,48 @@ builder.subscriptionField("storedMatches", (t) =>
       )
     },
     resolve: (match) => match,
+  }),
+)
+
+const SetAsideStateType = builder.enumType("SetAsideState", {
+  description: "What was decided about a payment that was set aside.",
+  values: {
+    WAITING: { value: "waiting", description: "Nothing yet. It is a dead letter, unless a rollback has removed it." },
+    SENT: { value: "sent", description: "It was sent to its monitor's ledgers." },
+    DISCARDED: { value: "discarded", description: "It is never credited." },
+  } as const,
+})
+
+const SetAsideRecordType = builder.objectRef<SetAsidePayment>("SetAsideRecord").implement({
+  description: "The record that a payment was set aside for a monitor. It outlives the monitor and the match.",
+  fields: (t) => ({
+    paymentId: t.exposeID("paymentId", { description: "The payment's id." }),
+    matchId: t.exposeID("matchId", { description: "Its match's id." }),
+    monitor: t.exposeID("monitor", { description: "The monitor, which may be deleted." }),
+    block: t.expose("primary", { type: "BigInt", description: "The block in which it was found." }),
+    recipient: t.exposeString("recipient", {
+      nullable: true,
+      description: "The address that was paid, if it is known.",
+    }),
+    reason: t.string({
+      description: "Why it was set aside, in words.",
+      resolve: ({ code }) => SET_ASIDE_REASONS[code],
+    }),
+    state: t.expose("state", { type: SetAsideStateType, description: "What was decided." }),
+  }),
+})
+
+builder.subscriptionField("setAsidePayments", (t) =>
+  t.field({
+    type: SetAsideRecordType,
+    description: "Lists a network's payments that are or were set aside, and then ends.",
+    args: { network: t.arg.id({ description: "The network's id." }) },
+    subscribe: (_, { network }, context) =>
+      subscribe(
+        context,
+        Feed.useSync((feed) => Stream.fromIterableEffect(feed.setAsidePayments(network))),
+      ),
+    resolve: (payment) => payment,
   }),
 )
 

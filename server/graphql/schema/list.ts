@@ -98,7 +98,8 @@ mutation("changeList", {
   type: ListType,
   description:
     "Adds and removes values, for all blocks that are not stored yet. A payment monitor's removed recipients and senders " +
-    "keep the blocks that are already mined. It is safe to repeat.",
+    "keep the blocks that are already mined. Their later payments are set aside, and so are those in doubt. " +
+    "It is safe to repeat.",
   args: {
     id: arg.id({ description: "The list's id." }),
     add: arg.stringList({ required: false, description: "The values to add." }),
@@ -112,11 +113,12 @@ mutation("changeList", {
       required: false,
       description:
         "With true, the whole change counts only after each network's current head, for every monitor. CONFLICT if a head " +
-        "cannot be read. With false, it counts in all unread blocks, also for a payment monitor's recipients and senders.",
+        "cannot be read. With false, it counts in all unread blocks, also for a payment monitor's recipients and senders. " +
+        "With either, a removal sets no payment aside.",
     }),
     moveTo: arg.id({
       required: false,
-      description: "A list that the removed values join in the same block. It needs `afterHead`.",
+      description: "A list that the removed values join in the same block.",
     }),
   },
   addsTo: ({ id, add, moveTo }) => [...(add?.length ? [id] : []), ...(moveTo == null ? [] : [moveTo])],

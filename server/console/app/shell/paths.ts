@@ -1,3 +1,4 @@
+import { FEED_LEDGER } from "../../../../core/model/set-aside.ts"
 import { type Parameters, withParameters } from "./location.ts"
 
 const view = (path: string) => (parameters?: Parameters) => withParameters(path, parameters)
@@ -52,4 +53,11 @@ export const paths = {
   deadLetters: view("/dead-letters"),
   /** Takes `actor` and `resource`. */
   auditLog: view("/audit-log"),
+}
+
+/** The page of a sink, or of an action, which is written `actions/NAME`. The feed has only its dead letters to show. */
+export const pageOfRecipient = (recipient: string): string => {
+  if (recipient === FEED_LEDGER) return paths.deadLetters({ sink: recipient })
+  const slash = recipient.indexOf("/")
+  return slash === -1 ? paths.sink(recipient) : paths.actions({ action: recipient.slice(slash + 1) })
 }

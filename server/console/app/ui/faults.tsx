@@ -2,7 +2,7 @@ import { Link } from "wouter"
 import { graphql, type ResultOf } from "../api/graphql.ts"
 import { useApi } from "../api/queries.ts"
 import { useHasScope } from "../shell/caller.tsx"
-import { paths } from "../shell/paths.ts"
+import { pageOfRecipient, paths } from "../shell/paths.ts"
 import { capitalised, SeverityBadge } from "./badge.tsx"
 import { LinkButton } from "./button.tsx"
 import "./faults.css"
@@ -37,7 +37,7 @@ const pageOf = ({ kind, resource }: Fault): string | undefined => {
   if (kind === "MONITOR") return resource === null ? paths.monitors({ problems: "true" }) : paths.monitor(resource)
   if (kind === "ACTION") return paths.actions({ action: resource })
   if (kind === "SERVER" || resource === null) return undefined
-  return kind === "SINK" ? paths.sink(resource) : paths.network(resource)
+  return kind === "SINK" ? pageOfRecipient(resource) : paths.network(resource)
 }
 
 const EDITORS: Partial<Record<Fault["kind"], (id: string) => string>> = {

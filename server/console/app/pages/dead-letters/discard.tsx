@@ -10,7 +10,12 @@ import { type Plan, startJob } from "./job.ts"
 interface Discard {
   readonly plan: Plan
   readonly retractions: number
+  /** Whether it includes payments that are set aside. */
+  readonly hasPayments?: boolean
 }
+
+export const DISCARDING_A_PAYMENT =
+  "A discarded payment is never credited, not even by a backfill or a rewind. It is retracted from any ledger of its monitor that already has it."
 
 interface Props {
   /** Makes the discard. It is called when the question opens, so that the answer is about the number that was asked. */
@@ -33,6 +38,11 @@ export const DiscardButton = ({ discard, ...props }: Props) => {
           onClose={close}
         >
           <p>What you discard is never sent, and cannot be restored. Newer dead letters are kept.</p>
+          {asked.hasPayments && (
+            <Notice tone="warning" title="This includes payments that are set aside">
+              {DISCARDING_A_PAYMENT}
+            </Notice>
+          )}
           {asked.retractions > 0 && (
             <Notice tone="warning" title={`This includes ${counted(asked.retractions, "retraction")}`}>
               The receiver may go on holding a match that is no longer true. Try to resend retractions first.

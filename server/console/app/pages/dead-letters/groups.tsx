@@ -1,14 +1,16 @@
 import { Link } from "wouter"
 import { LETTER_REMEDIES } from "../../../../../core/model/letter-remedies.ts"
+import { SET_ASIDE_REASONS } from "../../../../../core/model/set-aside.ts"
 import { useHasScope } from "../../shell/caller.tsx"
-import { paths } from "../../shell/paths.ts"
+import { pageOfRecipient, paths } from "../../shell/paths.ts"
+import { LinkButton } from "../../ui/button.tsx"
 import { Facts } from "../../ui/page.tsx"
 import { Pager, usePaging } from "../../ui/pager.tsx"
 import { Table } from "../../ui/table.tsx"
 import { counted, formatInteger, Time, visible } from "../../ui/values.tsx"
 import { DiscardButton } from "./discard.tsx"
 import { JobButton } from "./job-panel.tsx"
-import { discardAll, type Group, replayAll, type Selection } from "./plans.ts"
+import { discardAll, type Group, isSetAside, replayAll, type Selection } from "./plans.ts"
 
 const contentOf = ({ count, canonical, retractions }: Group): string =>
   [
@@ -19,7 +21,13 @@ const contentOf = ({ count, canonical, retractions }: Group): string =>
     .filter(Boolean)
     .join(", ")
 
-const SinkLink = ({ sink }: Group) => <Link href={paths.sink(sink)}>{sink}</Link>
+const SinkLink = ({ sink }: Group) => <Link href={pageOfRecipient(sink)}>{sink}</Link>
+
+/** The cause of a group. That of payments which are set aside ends with their code, and is put into words. */
+const causeOf = (group: Group): string => {
+  const [, why] = Object.entries(SET_ASIDE_REASONS).find(([code]) => group.cause.endsWith(code)) ?? []
+  return isSetAside(group) && why !== undefined ? `Payment set aside: ${why}` : visible(group.cause)
+}
 
 const PAGE = 50
 
@@ -30,6 +38,12 @@ export const Groups = ({ filter, groups }: Selection) => {
   const buttons = (group: Group) => {
     const selection = { filter: { ...filter, group: group.id }, total: group.count, groups: [group] }
     const which = `${group.sink}: ${group.cause}`
+    if (isSetAside(group))
+      return (
+        <LinkButton aria-label={`Review ${which}`} href={paths.deadLetters(selection.filter)}>
+          Review
+        </LinkButton>
+      )
     return (
       <div className="row">
         {group.canonical > 0 && (
@@ -57,7 +71,7 @@ export const Groups = ({ filter, groups }: Selection) => {
             title: "Cause",
             cell: (group) => (
               <>
-                <Link href={paths.deadLetters({ ...filter, group: group.id })}>{visible(group.cause)}</Link>
+                <Link href={paths.deadLetters({ ...filter, group: group.id })}>{causeOf(group)}</Link>
                 <p className="hint">{LETTER_REMEDIES[group.code]}</p>
               </>
             ),
@@ -83,8 +97,8 @@ export const GroupFacts = ({ group }: { readonly group: Group }) => (
   <div className="panel padded">
     <Facts
       items={[
-        ["Cause", <strong key="cause">{visible(group.cause)}</strong>],
-        ["Newest reason", group.reason !== group.cause && visible(group.reason)],
+        ["Cause", <strong key="cause">{causeOf(group)}</strong>],
+        ["Newest reason", !isSetAside(group) && group.reason !== group.cause && visible(group.reason)],
         ["What to do", LETTER_REMEDIES[group.code]],
         ["Sink", <SinkLink key="sink" {...group} />],
         ["Networks", group.networks.join(", ")],

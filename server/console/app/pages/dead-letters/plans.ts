@@ -44,6 +44,9 @@ export interface Selection {
 /** Whether the monitor has failed on its events, so that they may not be matches. */
 export const isUnjudged = ({ code }: Group): boolean => ["unread_state", "predicate", "gate"].includes(code)
 
+/** Whether its dead letters are payments that are set aside, which are only sent one by one. */
+export const isSetAside = ({ code }: Group): boolean => code === "set_aside"
+
 export const sumOf = (groups: ReadonlyArray<Group>, key: "count" | "canonical" | "retractions"): number =>
   groups.reduce((sum, group) => sum + group[key], 0)
 
@@ -159,7 +162,10 @@ async function* replayLane(filter: Filter): Steps {
   } while (after !== null)
 }
 
-async function* replaySteps({ filter, groups }: Selection): Steps {
+async function* replaySteps({ filter, groups: all }: Selection): Steps {
+  const groups = all.filter((group) => !isSetAside(group))
+  if (groups.length < all.length)
+    yield { reasons: ["No payment that is set aside was sent. Review those, and send or discard each one."] }
   const retractions = sumOf(groups, "retractions")
   const ended = sumOf(groups, "count") - sumOf(groups, "canonical") - retractions
   if (ended > 0) yield { reasons: [`${counted(ended, "retracted match", "retracted matches")} must not be sent.`] }
@@ -225,6 +231,9 @@ export const replayOne = (id: string, { sendUnjudged = false } = {}): Plan => ({
     return delivered ? { succeeded: 1 } : { failed: 1, reasons: deadLetter === null ? [] : [deadLetter.reason] }
   }),
 })
+
+/** Plans to send a payment that is set aside. It is only queued, since its ledgers may wait for confirmations. */
+export const sendPayment = (id: string): Plan => ({ ...replayOne(id), name: "Sending", success: "sent" })
 
 export const discardOne = (id: string): Plan => ({
   ...DISCARDING,

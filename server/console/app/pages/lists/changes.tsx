@@ -56,9 +56,13 @@ export const RemoveButton = ({ list: { id, count }, values, onRemoved, ...props 
       onConfirm={remove}
     >
       <Code>{[...values.slice(0, MAX_SHOWN), ...rest].join("\n")}</Code>
-      <p>This counts for every monitor that uses the list. A later payment to a removed deposit address is not seen.</p>
+      <p>
+        This counts for every monitor that uses the list. A later payment to a removed deposit address is set aside, and
+        waits among the dead letters for you to send or discard it.
+      </p>
       <Checkbox isSelected={isAtOnce} onChange={setAtOnce}>
-        Also remove them from mined payments that still wait for confirmations, as when you clear a blocked sender
+        Also remove them from mined payments that still wait for confirmations, as when you clear a blocked sender. No
+        payment is then set aside, now or later
       </Checkbox>
     </ConfirmButton>
   )

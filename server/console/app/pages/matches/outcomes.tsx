@@ -22,6 +22,7 @@ export const MatchDeliveries = graphql(`
       reason
       settledAt
       deadLetter
+      isSetAside
       actions {
         id
         action
@@ -189,6 +190,15 @@ const outcomeOf = (delivery: Delivery, match: Match, around: Surroundings): Omit
     case "DEAD": {
       if (deadLetter === null)
         return { tone: "neutral", state: "Discarded", why: <>Its dead letter was discarded.{quoted(reason)}</> }
+      if (delivery.isSetAside) {
+        const why = (
+          <>
+            Send or discard this payment among the <Link href={paths.deadLetters({ sink })}>dead letters</Link>.
+            {quoted(reason)}
+          </>
+        )
+        return { tone: "warning", state: "Set aside", why }
+      }
       const failure = attempts === 0 ? "It was not sent" : `It failed after ${counted(attempts, "attempt")}`
       const why = (
         <>

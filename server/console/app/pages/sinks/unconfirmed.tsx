@@ -2,7 +2,7 @@ import { Link } from "wouter"
 import { covers } from "../../../../../core/model/wait-order.ts"
 import { graphql } from "../../api/graphql.ts"
 import { useApi } from "../../api/queries.ts"
-import { paths } from "../../shell/paths.ts"
+import { pageOfRecipient, paths } from "../../shell/paths.ts"
 import { Loaded } from "../../ui/loaded.tsx"
 import { Notice } from "../../ui/notice.tsx"
 import { Section } from "../../ui/page.tsx"
@@ -23,12 +23,6 @@ const UNCONFIRMED = graphql(`
 
 /** The id of a recipient's sink. An action is written `actions/NAME`, and belongs to the sink `actions`. */
 const sinkOf = (recipient: string): string => recipient.split("/")[0]!
-
-/** The page of a sink, or of an action. */
-export const pageOfRecipient = (recipient: string): string =>
-  recipient.includes("/")
-    ? paths.actions({ action: recipient.slice(recipient.indexOf("/") + 1) })
-    : paths.sink(recipient)
 
 /** What waits for the confirmations of one sink, or of all. It shows nothing while nothing waits. */
 export const Unconfirmed = ({ id }: { readonly id?: string }) => {
