@@ -11,6 +11,7 @@ import { type Finding, reasonText, sentences } from "./explanation.ts"
 import { explainHit, explainObservation } from "./gates.ts"
 import { type Explained, type History } from "./history.ts"
 import { explainMissing, explainStored } from "./matched.ts"
+import { explainWithheld } from "./set-aside.ts"
 import { whyUnlisted } from "./unlisted.ts"
 
 /** A selected event, and what the matcher makes of it. */
@@ -99,6 +100,8 @@ export const explainEvent = Effect.fnUntraced(function* (
     return { ...past, verdict: past?.verdict ?? "PREDICATE_FAILED", text }
   }
   if (past !== undefined && !stored!.isRetracted) return past
+  const withheld = yield* explainWithheld(monitor, evaluated.event)
+  if (withheld !== null) return { ...past, verdict: isMiss(evaluated) ? "PREDICATE_FALSE" : "MATCHED", text: withheld }
 
   const unseen =
     history.unseenAt(source.cursor) ?? (yield* whyUnlisted(monitor, evaluated.fields, source.cursor.primary))

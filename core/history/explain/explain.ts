@@ -19,6 +19,7 @@ import { type Explanation, type Finding, reasonText, refuse, sentences } from ".
 import { explainSilence } from "./gates.ts"
 import { type Explained, type History, readHistory } from "./history.ts"
 import { explainStored } from "./matched.ts"
+import { explainPruned } from "./set-aside.ts"
 
 export type ExplainError = Refused | Conflict | StorageError | SourceError
 
@@ -114,9 +115,8 @@ const explainPlace = Effect.fnUntraced(function* (
     yield* awaitSlice
     all.push(evaluate(monitor, event))
   }
-  const events = all
-    .filter((one) => one !== null && typeof one !== "string")
-    .filter(({ event }) => place.includes(event))
+  const selected = all.filter((one) => one !== null && typeof one !== "string")
+  const events = selected.filter(({ event }) => place.includes(event))
   const ids = new Set(events.map(({ id }) => id))
   const others = history.matches.filter((match) => !ids.has(match.id) && place.includes(eventOf(match)))
   const findings: Array<Finding> = [
@@ -124,6 +124,12 @@ const explainPlace = Effect.fnUntraced(function* (
     ...(yield* Effect.forEach(others.slice(0, MAX_EVENTS), (match) =>
       explainStored(monitor, match, history.mayLack.deliveries),
     )),
+    ...(yield* explainPruned(
+      monitor,
+      history,
+      primary,
+      selected.map(({ id }) => id),
+    )).slice(0, MAX_EVENTS),
   ]
 
   const [unreadable] = batches.flatMap(({ skipped = [] }) => skipped)

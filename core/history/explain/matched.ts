@@ -21,6 +21,7 @@ import { codeOfReason, type LetterCode } from "../../storage/letter-reason.ts"
 import { type ActionOutcome, needsOperator, outcomeText } from "../../storage/operations/match-actions.ts"
 import { type Finding, reasonText, sentences } from "./explanation.ts"
 import { backfillCommand, type Explained, type History, recheckCommand } from "./history.ts"
+import { recordsOf, setAsideText } from "./set-aside.ts"
 import { lateMemberAdvice } from "./unlisted.ts"
 
 const NO_SINK = "The monitor reaches no sink; give it sinks or a route."
@@ -94,6 +95,9 @@ const whatItDid = ({ id, alert, sum, count }: Match): string => {
     : `It matched, with a total of ${sum} in ${count} ${count === 1 ? "hit" : "hits"}.`
 }
 
+const takenBack = ({ primary }: Cursor): string =>
+  `Then it was retracted: a reorg or a rewind took back block ${primary}.`
+
 /** What became of a stored match. */
 export const explainStored = Effect.fnUntraced(function* (
   monitor: Explained,
@@ -105,6 +109,17 @@ export const explainStored = Effect.fnUntraced(function* (
   const [deliveries = []] = yield* (yield* Storage).matchDeliveries([{ network: definition.network, cursor, id, life }])
   const now = yield* Clock.currentTimeMillis
   const match: Match = JSON.parse(payload)
+  const record = (yield* recordsOf(monitor, match.event)).find((one) => one.monitor === definition.id)
+  const history = record && setAsideText(monitor, record)
+  if (record !== undefined && record.state !== "sent") {
+    // A chat may have got it, or a ledger that did not wait.
+    const others = deliveries.filter(({ reason }) => codeOfReason(reason ?? "") !== "set_aside")
+    const text = sentences(
+      isRetracted && record.state === "waiting" ? `It was set aside. ${takenBack(cursor)}` : history,
+      ...deliveryTexts(monitor, others, now),
+    )
+    return { verdict: "MATCHED", text, event: match.event, matchId: id, deliveries } satisfies Finding
+  }
   // An event on which the monitor failed is stored like a match, with dead deliveries.
   const hasFailed = isKnownToFail || deliveries.some(({ reason }) => FAILURES.has(codeOfReason(reason ?? "")))
   const others = sinks.filter((sink) => !deliveries.some((delivery) => delivery.sink === sink))
@@ -126,7 +141,8 @@ export const explainStored = Effect.fnUntraced(function* (
   const text = sentences(
     hasFailed ? "The monitor failed on it, which made it a dead letter." : whatItDid(match),
     revision !== compiled.matchRevision && "That was before the monitor was edited.",
-    isRetracted && `Then it was retracted: a reorg or a rewind took back block ${cursor.primary}.`,
+    history,
+    isRetracted && takenBack(cursor),
     ...deliveryTexts(monitor, deliveries, now),
     !isRetracted && missing(),
     deliveries.some(({ state, deadLetter }) => state === "DEAD" && deadLetter !== null) &&

@@ -61,13 +61,14 @@ const dateOf = (ms: number | undefined) => (ms === undefined ? null : new Date(m
 /**
  * Backtests all monitors of the ledger in one read. It begins again after a reorg, or if the server is busy.
  *
+ * @param lists which members of lists count; null for today's
  * @param booked the ids of the matches and payments whose payloads are not kept, to save memory
  */
 export const scan = Effect.fnUntraced(
   function* (
     { server, monitors }: Setting,
     range: BacktestRange,
-    lists: "THEN" | "EVER",
+    lists: "THEN" | "EVER" | null,
     thorough = false,
     booked?: ReadonlySet<string>,
   ) {

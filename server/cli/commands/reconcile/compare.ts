@@ -9,7 +9,7 @@
  *    The other blocks cost no request.
  * 3. If rows are left over, give each row the match that has its id, and pair again. That finds a row whose match was
  *    replaced by a reorg, so that its payment now has a match with another id.
- * 4. Judge the surplus (`surplus.ts`), and then the payments (`payments.ts`).
+ * 4. Judge the surplus (`surplus.ts`), and then the payments (`payments.ts`, `set-aside.ts`).
  *
  * For example, the chain has payments in blocks 10, 11 and 12, and the ledger has entries of blocks 10, 11 and 13. Only the
  * stored matches of blocks 12 and 13 are read. They may show that the delivery of block 12 is still on its way, and that
@@ -18,11 +18,12 @@
 import { Effect } from "effect"
 import type { MatchFacts } from "../../../../core/model/match-facts.ts"
 import { isWithin } from "./chain.ts"
-import { readProgress, readStored, type Stored } from "./deliveries.ts"
+import { readProgress, readSetAside, readStored, type Stored } from "./deliveries.ts"
 import type { Evidence, Sides } from "./evidence.ts"
 import type { Entry } from "./ledger.ts"
 import { idsOf, indexBy, pair, type Pairing, type Payment, paymentsOf } from "./pairing.ts"
 import { judgePayments, mayHaveSides } from "./payments.ts"
+import { judgeUnselected } from "./set-aside.ts"
 import type { Setting } from "./setting.ts"
 import { judgeSurplus } from "./surplus.ts"
 import type { Judged } from "./verdict.ts"
@@ -75,7 +76,12 @@ export const compare = Effect.fnUntraced(function* (setting: Setting, sides: Sid
 
   // The progress is read first, so that a block never counts as read while its matches are missing.
   const progress = yield* readProgress(setting)
-  const storedMatches = yield* readStored(setting, blocksToRead(setting, sides, payments, firstPairing))
+  const records = yield* readSetAside(setting)
+  const setAside = Map.groupBy(records, ({ paymentId }) => paymentId)
+  const storedMatches = yield* readStored(setting, [
+    ...blocksToRead(setting, sides, payments, firstPairing),
+    ...records.flatMap(({ block, state }) => (state !== "SENT" && isWithin(sides.range, block) ? [block] : [])),
+  ])
   const stored = indexStored(storedMatches)
   // Only the surplus needs this index, so a sound ledger does not pay for it.
   const appliedMatches = hasSurplus && applied !== null ? applied.entries.map(({ facts }) => facts!) : []
@@ -87,9 +93,19 @@ export const compare = Effect.fnUntraced(function* (setting: Setting, sides: Sid
     pairing = pair(rowsWithMatches, payments)
   }
 
-  const evidence: Evidence = { ...sides, ...pairing, ...progress, setting, payments, asOf, stored, appliedById }
+  const evidence: Evidence = {
+    ...sides,
+    ...pairing,
+    ...progress,
+    setting,
+    payments,
+    asOf,
+    stored,
+    setAside,
+    appliedById,
+  }
   const surplus = yield* judgeSurplus(evidence)
-  const judged: ReadonlyArray<Judged> = [...judgePayments(evidence, surplus), ...surplus]
+  const judged: ReadonlyArray<Judged> = [...judgePayments(evidence, surplus), ...judgeUnselected(evidence), ...surplus]
   return { judged, checkpoint: progress.checkpoint }
 })
 

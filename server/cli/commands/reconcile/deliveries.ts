@@ -15,13 +15,13 @@ const BACKLOGS = operation(`{ sinks { id oldestWaitingAt } }`)
 const STORED = operation(`subscription ($network: ID!, $blocks: [BigInt!]!) {
   storedMatches(network: $network, blocks: $blocks) {
     block payload retracted
-    deliveries { sink state settledAt deadLetter unconfirmed { since } retraction { state settledAt } actions { id action kind state settledAt } }
+    deliveries { sink state isSetAside settledAt deadLetter unconfirmed { since } retraction { state settledAt } actions { id action kind state settledAt } }
   }
 }`)
 
 /** How far a match has come on its way to the ledger. For a retracted match, this is about its retraction. */
 export type Delivery =
-  | { readonly state: "none" | "cancelled" | "dead_retraction" }
+  | { readonly state: "none" | "cancelled" | "dead_retraction" | "set_aside" }
   /** `since` is when the action got it, or when the backlog of its sink began. It is null while it lacks confirmations. */
   | { readonly state: "waiting"; readonly since: number | null }
   | { readonly state: "done"; readonly at: number }
@@ -43,7 +43,8 @@ const atSink = ({ deliveries, retracted }: Item, sink: string, backlogSince: num
   if (progress?.state === "DELIVERED") return doneAt(progress.settledAt)
   if (progress?.state !== "DEAD") return { state: "none" }
   if (retracted) return { state: "dead_retraction" }
-  return delivery?.deadLetter ? { state: "dead_letter", id: delivery.deadLetter } : { state: "cancelled" }
+  if (!delivery?.deadLetter) return { state: "cancelled" }
+  return delivery.isSetAside ? { state: "set_aside" } : { state: "dead_letter", id: delivery.deadLetter }
 }
 
 const atAction = (item: Item, names: ReadonlyArray<string>, backlogSince: number | null): Delivery => {
@@ -66,7 +67,7 @@ const atAction = (item: Item, names: ReadonlyArray<string>, backlogSince: number
       return { state: "cancelled" }
     case undefined: {
       const earlier = [...names.map(recipientOfAction), OUTBOX_SINK].map((sink) => atSink(item, sink, backlogSince))
-      return earlier.find(({ state }) => state === "waiting" || state === "dead_letter") ?? { state: "none" }
+      return earlier.find(({ state }) => ["waiting", "dead_letter", "set_aside"].includes(state)) ?? { state: "none" }
     }
   }
 }
@@ -103,3 +104,17 @@ export const readStored = Effect.fnUntraced(function* (
     Stream.runCollect,
   )
 })
+
+const SET_ASIDE = operation(`subscription ($network: ID!) {
+  setAsidePayments(network: $network) { paymentId match: matchId monitor block recipient reason state }
+}`)
+
+/** The record that a monitor has set a payment aside, with what was decided. */
+export type AsideRecord = Omit<ResultOf<typeof SET_ASIDE>["setAsidePayments"], "block"> & { readonly block: number }
+
+/** Reads the records of all blocks, because a reorg may have moved a payment since it was decided. */
+export const readSetAside = ({ server, network }: Setting) =>
+  follow(server, SET_ASIDE, { network }).pipe(
+    Stream.map(({ setAsidePayments: record }): AsideRecord => ({ ...record, block: Number(record.block) })),
+    Stream.runCollect,
+  )

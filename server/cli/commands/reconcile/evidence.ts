@@ -1,7 +1,7 @@
 /* What a comparison of a ledger with the chain has read. `compare.ts` gathers it. */
 import type { MatchFacts } from "../../../../core/model/match-facts.ts"
 import type { Found } from "./chain.ts"
-import type { Stored } from "./deliveries.ts"
+import type { AsideRecord, Stored } from "./deliveries.ts"
 import type { Snapshot } from "./ledger.ts"
 import type { Pairing, Payment } from "./pairing.ts"
 import type { Blocks } from "./report.ts"
@@ -12,7 +12,7 @@ export interface ChainReading {
   /** The matches of the range, and any that were found beside it. */
   readonly found: ReadonlyArray<Found>
   /** Why the network could not find a match, by its id. */
-  readonly hidden: ReadonlyMap<string, "omitted" | "unlisted">
+  readonly hidden: ReadonlyMap<string, "omitted" | "unlisted" | "moved">
   /** Why a payment may have been mined again in a block that was not read. */
   readonly doubt: string | null
 }
@@ -41,6 +41,8 @@ export interface Evidence extends Sides, Pairing {
   readonly isStuck: boolean
   /** The stored matches of the blocks that differ, by their ids and those of their payments. */
   readonly stored: ReadonlyMap<string | null, ReadonlyArray<Stored>>
+  /** The records of the network's payments that are or were set aside, by the ids of those payments. */
+  readonly setAside: ReadonlyMap<string, ReadonlyArray<AsideRecord>>
   /** The applied matches, by the same ids. It is empty if the first pairing has left no entry over. */
   readonly appliedById: ReadonlyMap<string | null, ReadonlyArray<MatchFacts>>
 }

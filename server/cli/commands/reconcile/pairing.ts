@@ -7,6 +7,7 @@ import { meansCoin } from "./rows/assets.ts"
 /** A payment on the chain, with the matches that report it. A match without a payment's id counts by itself. */
 export interface Payment extends Pick<Found, "block" | "hash" | "transfer"> {
   readonly id: string
+  /** Empty only for a payment that is set aside, and that no monitor selects today. */
   readonly matches: ReadonlyArray<Found>
 }
 

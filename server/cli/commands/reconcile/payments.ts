@@ -5,7 +5,8 @@
  *
  * 1. Its delivery is on its way, or has arrived after the ledger was read.
  * 2. The network has not read its block yet.
- * 3. One of the ledger's unexplained entries may be this payment under another id.
+ * 3. It is set aside or was discarded, or its address was in another ledger's list.
+ * 4. One of the ledger's unexplained entries may be this payment under another id.
  *
  * For example, the network has read up to block 200, and the ledger lacks a payment of block 201 and one of 50 tokens to
  * Alice in block 190. The first is in flight. The second is missing, unless an undecided row credits 50 to Alice too.
@@ -17,6 +18,7 @@ import { isNoPayment, judgeColumns, judgeFlight, judgeMissing, judgeSides, paysN
 import type { Entry } from "./ledger.ts"
 import { contentOf, indexBy, normal, pair, type Payment } from "./pairing.ts"
 import { isId } from "./rows/values.ts"
+import { judgeSetAside } from "./set-aside.ts"
 import type { Setting } from "./setting.ts"
 import { IN_FLIGHT, type Judged, undecided, type Verdict } from "./verdict.ts"
 
@@ -90,17 +92,21 @@ const makeJudgeUnbooked = (evidence: Evidence, surplus: ReadonlyArray<Judged>) =
     if (isBlockUnread)
       return isStuck ? undecided("the network is late, paused or has failed, and has not read this block") : IN_FLIGHT
 
-    const lookalike = lookalikeOf(payment)
-    if (lookalike !== undefined) return undecided(`the ledger lacks it, unless it is ${lookalike.id}`)
-
     const match = matchToSend(payment, paymentsById, evidence)
+    const hiddenBy = chain.hidden.get(match.match)
     const missing = judgeMissing({
       match,
       stored: canonical,
       isApplied: applied === null ? null : (appliedPayments?.has(payment) ?? false),
       isSink: setting.ledger.kind === "sink",
-      hiddenBy: chain.hidden.get(match.match),
+      hiddenBy: hiddenBy === "moved" ? "unlisted" : hiddenBy,
     })
+    const setAside = judgeSetAside(payment.id, missing, evidence)
+    if (setAside !== null) return setAside
+    if (hiddenBy === "moved" && canonical.length === 0 && missing.cause !== "dropped") return { kind: "moved" }
+
+    const lookalike = lookalikeOf(payment)
+    if (lookalike !== undefined) return undecided(`the ledger lacks it, unless it is ${lookalike.id}`)
     if (missing.cause === "dropped" && isNoPayment(payment, setting))
       return undecided("its event is no payment; if the ledger rightly skips those, add has(payment) to the predicate")
     return missing

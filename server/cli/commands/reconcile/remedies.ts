@@ -28,7 +28,7 @@ const ADVICE: Readonly<Record<Cause, string>> = {
   not_sent:
     "These payments have not reached the ledger. Leave out any that you or an earlier system have credited in another way.",
   unlisted:
-    "These addresses were not in their list when they were paid. If the payments are deposits, first make sure that the list has the addresses. But do not list a retired address again, because a later rewind or backfill would credit all its late payments. Leave its payments out of these commands. To credit one, enter it yourself once its block is finalized, unless the address has moved to another ledger's list.",
+    "These addresses were not in their list when they were paid. If the payments are deposits, first make sure that the list has the addresses. Leave out the payments to an address that you have retired.",
   before_first_credit:
     "These payments are older than their monitor and every credit, so a repair cannot tell whether an earlier system or an Action.make has credited them. First look each one up in your table, and enter those that it lacks yourself. Only then run these commands, which credit nothing, and only record that the ledger has the payments.",
   cannot_resend:

@@ -66,6 +66,11 @@ export interface Finding {
 /** A credit that today's monitors do not match, and whose payment the nodes could not check. */
 export type UncheckedCredit = Omit<Finding, "kind" | "cause">
 
+/** A payment that waits for an operator's decision, or that one has discarded. The ledger rightly lacks it. */
+export interface SetAsidePayment extends UncheckedCredit {
+  readonly kind: "set_aside" | "discarded"
+}
+
 export interface Remedy {
   readonly cause: Cause
   readonly advice: string
@@ -73,11 +78,13 @@ export interface Remedy {
   readonly commands: ReadonlyArray<string>
 }
 
-/** The sums of one asset, in its smallest unit. In a sound ledger without unchecked credits, `chain` is `ledger` plus `inFlight`. */
+/** The sums of one asset, in its smallest unit. In a sound ledger without unchecked credits, `chain` is the sum of the others. */
 export interface Total extends Readonly<Record<"chain" | "inFlight", string>> {
   readonly asset: string | null
   /** The ledger's sum, or null if a row of this asset has no amount. */
   readonly ledger: string | null
+  /** The sum of the payments that are set aside or discarded, if it is not 0. */
+  readonly setAside?: string
 }
 
 export interface Report extends Blocks {
@@ -92,6 +99,7 @@ export interface Report extends Blocks {
   readonly findings: ReadonlyArray<Finding>
   /** The credits that count in no total of the chain. */
   readonly unchecked: ReadonlyArray<UncheckedCredit>
+  readonly setAside: ReadonlyArray<SetAsidePayment>
   readonly remedies: ReadonlyArray<Remedy>
   readonly unread: ReadonlyArray<Unread>
   readonly notes: ReadonlyArray<string>

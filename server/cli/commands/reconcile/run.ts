@@ -20,7 +20,7 @@ import { readSetting } from "./setting.ts"
 import { summarise } from "./summary.ts"
 import { differs, IN_FLIGHT, type Judged } from "./verdict.ts"
 
-const keyOf = ({ id, matches }: Payment) => `${id} ${matches[0]!.match}`
+const keyOf = ({ id, matches }: Payment) => `${id} ${matches[0]?.match}`
 
 /**
  * Counts as in flight what has changed between two comparisons, because it has had no grace period: an entry that was

@@ -44,6 +44,25 @@ const searchBeside = Effect.fnUntraced(function* (setting: Setting, first: Scan,
 })
 
 /**
+ * Which of these matches, that the ledger's lists lacked at the time, pay an address that has moved to or from another
+ * ledger's list. That ledger has got them, so a backfill would credit them twice. An address that both list has not moved.
+ */
+const movedAmong = Effect.fnUntraced(function* (setting: Setting, range: Blocks, unlisted: ReadonlyArray<Found>) {
+  const { monitors, otherMonitors } = setting
+  if (unlisted.length === 0 || otherMonitors.length === 0) return []
+  const paymentsOf = (selecting: ReadonlyArray<string>, lists: "THEN" | null) =>
+    Effect.map(
+      scan({ ...setting, monitors: selecting }, range, lists),
+      ({ found }) => new Set(found.map(({ paymentId }) => paymentId)),
+    )
+  const theirs = yield* paymentsOf(otherMonitors, "THEN")
+  const taken = unlisted.filter(({ paymentId }) => paymentId !== null && theirs.has(paymentId))
+  if (taken.length === 0) return []
+  const shared = (yield* paymentsOf(monitors, null)).intersection(yield* paymentsOf(otherMonitors, null))
+  return taken.filter(({ paymentId }) => !shared.has(paymentId))
+})
+
+/**
  * Reads the blocks of these differences with receipts and the lists of their time, and also plainly. A match that only
  * the former read has is omitted by a node, and one that only the latter has was not listed.
  */
@@ -53,7 +72,7 @@ export const readAgain = Effect.fnUntraced(function* (
   differences: ReadonlyArray<Judged>,
 ): Effect.fn.Return<ChainReading, CommandFailed> {
   const blocks = differences.flatMap(({ payment, entry }) => (payment ?? entry)!.block ?? [])
-  const hidden = new Map<string, "omitted" | "unlisted">()
+  const hidden = new Map<string, "omitted" | "unlisted" | "moved">()
   // A payment's absence from a later reading disproves nothing, because a node may omit it. The loss of its block does.
   const lacking = differences.flatMap(({ payment, entry }) => (entry === undefined ? payment!.matches : []))
   const fateOf = yield* readFates(setting, lacking)
@@ -71,6 +90,8 @@ export const readAgain = Effect.fnUntraced(function* (
       const ids = new Set(other.found.map(({ match }) => match))
       for (const { match } of one.found) if (other.unread.length === 0 && !ids.has(match)) hidden.set(match, cause)
     }
+    const unlisted = plain.found.filter(({ match }) => hidden.get(match) === "unlisted")
+    for (const { match } of yield* movedAmong(setting, range, unlisted)) hidden.set(match, "moved")
     found.push(plain.found, thorough.found)
   }
   const earliest = differences

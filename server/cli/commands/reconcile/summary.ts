@@ -8,7 +8,15 @@ import { prescribe } from "./remedies.ts"
 import type { Finding, Report, Total, UncheckedCredit } from "./report.ts"
 import { gateProblem, type Setting } from "./setting.ts"
 import { lacks, uncomparedOf } from "./uncompared.ts"
-import { countsAsPaid, type Difference, isUnchecked, type Judged, type Unchecked } from "./verdict.ts"
+import {
+  countsAsPaid,
+  type Difference,
+  isSetAside,
+  isUnchecked,
+  type Judged,
+  type SetAside,
+  type Unchecked,
+} from "./verdict.ts"
 
 const UNKNOWN_ASSET = "unknown"
 
@@ -24,33 +32,33 @@ const bookedOf = ({ payment, entry, verdict }: Judged): Partial<Transfer> => ({
 
 const assetOf = ({ asset = UNKNOWN_ASSET }: Partial<Transfer>) => asset
 
+type Column = Exclude<keyof Total, "asset">
+
 const totalsOf = (judged: ReadonlyArray<Judged>): ReadonlyArray<Total> => {
-  const totals = new Map<string | null, { asset: string | null; chain: bigint; ledger: bigint; inFlight: bigint }>()
-  const add = (
-    column: Exclude<keyof Total, "asset">,
-    { asset = UNKNOWN_ASSET, amount }: Partial<Transfer>,
-    sign = 1n,
-  ) => {
+  const totals = new Map<string | null, { asset: string | null } & Record<Column, bigint>>()
+  const add = (column: Column, { asset = UNKNOWN_ASSET, amount }: Partial<Transfer>, sign = 1n) => {
     if (amount === undefined) return
     const key = normal(asset)
-    if (!totals.has(key)) totals.set(key, { asset, chain: 0n, ledger: 0n, inFlight: 0n })
+    if (!totals.has(key)) totals.set(key, { asset, chain: 0n, ledger: 0n, inFlight: 0n, setAside: 0n })
     totals.get(key)![column] += sign * BigInt(amount)
   }
   for (const one of judged) {
     add("chain", paidOf(one) ?? {})
     if (one.entry !== undefined) add("ledger", bookedOf(one))
     if (one.verdict.kind === "in_flight") add("inFlight", bookedOf(one), one.entry === undefined ? 1n : -1n)
+    if (isSetAside(one)) add("setAside", bookedOf(one))
   }
   const unsummed = new Set(judged.filter((one) => lacks(one, "amount")).map((one) => normal(assetOf(bookedOf(one)))))
-  return Array.from(totals.values(), ({ asset, chain, ledger, inFlight }) => ({
+  return Array.from(totals.values(), ({ asset, chain, ledger, inFlight, setAside }) => ({
     asset,
     chain: `${chain}`,
     ledger: unsummed.has(normal(asset)) ? null : `${ledger}`,
     inFlight: `${inFlight}`,
+    ...(setAside > 0n && { setAside: `${setAside}` }),
   })).toSorted((a, b) => (a.asset ?? "").localeCompare(b.asset ?? ""))
 }
 
-const creditOf = ({ withPayments }: Setting, judged: Judged<Difference | Unchecked>): UncheckedCredit => {
+const creditOf = ({ withPayments }: Setting, judged: Judged<Difference | Unchecked | SetAside>): UncheckedCredit => {
   const { payment, entry, verdict } = judged
   const { address = null, asset = UNKNOWN_ASSET, amount = null } = bookedOf(judged)
   const match = entry?.facts ?? ("toFind" in verdict ? verdict.toFind : undefined) ?? payment?.matches[0]
@@ -61,7 +69,7 @@ const creditOf = ({ withPayments }: Setting, judged: Judged<Difference | Uncheck
     verdict.detail ?? [],
   ]
   return {
-    id: ofEntry ?? (withPayments.has(match!.monitor) ? payment!.id : match!.match),
+    id: ofEntry ?? (match === undefined || withPayments.has(match.monitor) ? payment!.id : match.match),
     match: match?.match ?? null,
     block: (entry ?? payment)!.block,
     address,
@@ -91,7 +99,13 @@ function* notesOf(setting: Setting, { to, problems, unread }: Scan, { judged, ch
   const { length: unpaid } = right.filter(({ entry }) => entry === undefined)
   if (unpaid > 0)
     yield `A node has reported ${counted(unpaid, "payment")} that the chain has not made, and that the ledger rightly lacks. Replace that node.`
-  const earlier = right.filter(({ payment }) => payment === undefined).length
+  const moved = judged.filter(({ verdict }) => verdict.kind === "moved").length
+  if (moved > 0)
+    yield `${counted(moved, "payment is", "payments are")} left out, because another ledger's list had the address at the time, before or after a move.`
+  const pruned = right.filter(({ wasSent, entry }) => wasSent && entry!.facts === undefined).length
+  if (pruned > 0)
+    yield `${counted(pruned, "row is", "rows are")} of payments that were set aside and sent, and whose matches are pruned. Their amounts are not compared, and count in no total.`
+  const earlier = right.filter(({ payment, wasSent }) => payment === undefined && !wasSent).length
   if (earlier > 0)
     yield (
       `${counted(earlier, "credit")} would not be matched today. If a list has lost addresses, put them back, because their missing payments are not found. ` +
@@ -127,6 +141,10 @@ export const summarise = (setting: Setting, first: Scan, comparison: Comparison)
     totals: totalsOf(judged),
     findings: differences.map((one) => findingOf(setting, one)),
     unchecked: judged.filter(isUnchecked).map((one) => creditOf(setting, one)),
+    setAside: judged
+      .filter(isSetAside)
+      .toSorted((a, b) => a.payment!.block - b.payment!.block)
+      .map((one) => ({ kind: one.verdict.kind, ...creditOf(setting, one) })),
     remedies,
     unread,
     notes: [...notesOf(setting, first, comparison), ...uncompared.map(({ note }) => note)],

@@ -14,14 +14,14 @@
  */
 import { Effect } from "effect"
 import { isWithin } from "./chain.ts"
-import type { Stored } from "./deliveries.ts"
+import type { AsideRecord, Stored } from "./deliveries.ts"
 import { type Equals, makeEqualsOf } from "./equal-entries.ts"
 import type { Evidence } from "./evidence.ts"
 import { type BlockFate, type Question, readFates } from "./fates.ts"
 import { disproved, doubled, judgeFlight, judgeRepeat, judgeUnmatched } from "./judge.ts"
 import type { Entry } from "./ledger.ts"
 import { contentOf, idsOf, indexBy, normal, type Pairing } from "./pairing.ts"
-import { type Judged, unchecked, type Verdict } from "./verdict.ts"
+import { type Judged, RIGHT, unchecked, type Verdict } from "./verdict.ts"
 
 type Leftover = Pairing["surplus"][number]
 
@@ -115,6 +115,20 @@ const examine = (leftover: Leftover, equals: Equals, evidence: Evidence): Findin
   return { entry, retracted, equals, verdict, question }
 }
 
+/** Returns the function that finds the record of an entry whose payment an operator has sent after it was set aside. */
+const makeSentOf = ({ setAside }: Evidence) => {
+  const sent = setAside.values().flatMap((records) => records.filter(({ state }) => state === "SENT"))
+  const byId = indexBy(sent, ({ paymentId, match }) => [paymentId, match])
+  return ({ id, facts }: Entry): AsideRecord | undefined => byId.get(facts?.paymentId ?? id)?.[0]
+}
+
+/** Judges a row whose payment was sent, and whose match is pruned. Only its record is left to compare. */
+const judgeByRecord = (entry: Entry, { recipient }: AsideRecord): Judged => {
+  if (recipient === null || normal(entry.address ?? recipient) === normal(recipient))
+    return { entry, verdict: RIGHT, wasSent: true }
+  return { entry, verdict: { kind: "wrong", cause: "wrong", detail: `the chain has address ${recipient}` } }
+}
+
 /** Judges the first entry of a payment that the backtest has not found. */
 const judgeByFate = (
   { entry, retracted, equals }: Finding,
@@ -143,6 +157,7 @@ export const judgeSurplus = Effect.fnUntraced(function* (evidence: Evidence) {
   if (surplus.length === 0) return judged
   const belongingOf = makeBelongingOf(evidence)
   const doubtOf = makeDoubtOf(evidence, belongingOf)
+  const sentOf = makeSentOf(evidence)
   // Among equal events, the entries that a payment explains count first.
   const equalsOf = makeEqualsOf([...entryOf.values(), ...surplus.map(({ entry }) => entry)])
 
@@ -177,7 +192,10 @@ export const judgeSurplus = Effect.fnUntraced(function* (evidence: Evidence) {
     // A name that no action has now may have been another action's, so its entry counts only if it has left the chain.
     if (earlier !== undefined && isOnChain(fate)) continue
     earlierEntries.set(paymentId, entry)
-    judged.push(judgeByFate(finding, fate, doubtOf(entry), evidence))
+    const sent = sentOf(entry)
+    if (sent !== undefined && entry.facts === undefined && fate.stands !== false)
+      judged.push(judgeByRecord(entry, sent))
+    else judged.push({ ...judgeByFate(finding, fate, doubtOf(entry), evidence), wasSent: sent !== undefined })
   }
   return judged
 })

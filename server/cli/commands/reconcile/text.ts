@@ -1,7 +1,7 @@
 /* Words a report for a terminal. */
 import { counted, formatCount } from "../../../../core/base/format.ts"
 import { oneLine, table } from "../../terminal/table.ts"
-import type { Finding, Remedy, Report, UncheckedCredit } from "./report.ts"
+import type { Finding, Remedy, Report, SetAsidePayment, UncheckedCredit } from "./report.ts"
 
 /** The most findings that are shown for one remedy. Its commands cover all of them. */
 const MAX_SHOWN = 50
@@ -51,29 +51,51 @@ const uncheckedText = (all: ReadonlyArray<UncheckedCredit>): string =>
     ...listText(all.map((one) => ({ ...one, kind: "unchecked" }))),
   ].join("\n")
 
+const setAsideText = (all: ReadonlyArray<SetAsidePayment>): string => {
+  const { set_aside: waiting = [], discarded = [] } = Object.groupBy(all, ({ kind }) => kind)
+  const intro = "These payments are set aside or were discarded, so the ledger rightly lacks them."
+  const advice =
+    "Decide about each that is set aside: `dead-letters replay ID` sends it, and `dead-letters discard ID` drops it."
+  return [
+    waiting.length > 0 ? `${intro} ${advice}` : intro,
+    ...listText([...waiting.map((one) => ({ ...one, kind: "set aside" })), ...discarded]),
+  ].join("\n")
+}
+
 const TABLE_NOT_READ =
   "This has compared only what the action was given, and not what its code has booked. To check your table, export it and add --rows."
 
 /** @param hasRows whether the ledger's own rows were compared, and not only the matches that its action has applied */
 export const reportText = (report: Report, hasRows: boolean): string => {
-  const { network, from, to, totals, findings, unchecked, remedies, unread, notes } = report
+  const { network, from, to, totals, findings, unchecked, setAside, remedies, unread, notes } = report
   const compared = hasRows ? "The ledger" : "What the action was given"
-  const sums = totals.map(({ asset, chain, ledger, inFlight }) => [
-    asset ?? "native",
-    chain,
-    ledger ?? "not read",
-    inFlight,
+  const hasSetAside = setAside.length > 0
+  const heading = [
+    "ASSET",
+    "CHAIN",
+    hasRows ? "LEDGER" : "GIVEN",
+    "IN FLIGHT",
+    ...(hasSetAside ? ["SET ASIDE OR DISCARDED"] : []),
+  ]
+  const sums = totals.map((total) => [
+    total.asset ?? "native",
+    total.chain,
+    total.ledger ?? "not read",
+    total.inFlight,
+    ...(hasSetAside ? [total.setAside ?? "0"] : []),
   ])
+  const exceptions = [report.inFlight > 0 && "in flight", hasSetAside && "set aside or discarded"].filter(Boolean)
   const gaps = unread.map((gap) => [`${gap.from} to ${gap.to}`, gap.reason])
   const limits = [
     report.omitsColumns ? " in the columns that the file has" : "",
-    report.inFlight > 0 ? ", apart from what is in flight" : "",
+    exceptions.length > 0 ? `, apart from what is ${exceptions.join(", ")}` : "",
   ]
   return [
     `${network}, blocks ${from} to ${to}: ${counted(report.payments, "payment")}, ${formatCount(report.inFlight)} in flight`,
-    sums.length > 0 && table(["ASSET", "CHAIN", hasRows ? "LEDGER" : "GIVEN", "IN FLIGHT"], sums),
+    sums.length > 0 && table(heading, sums),
     ...remedies.map((remedy) => remedyText(remedy, findings)),
     unchecked.length > 0 && uncheckedText(unchecked),
+    hasSetAside && setAsideText(setAside),
     gaps.length > 0 && table(["NOT READ", "REASON"], gaps),
     notes.map(oneLine).join("\n"),
     report.clean && `${compared} equals the chain${limits.join("")}.`,

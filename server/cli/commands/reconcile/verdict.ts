@@ -21,7 +21,14 @@ export interface Unchecked {
   readonly detail: string
 }
 
-export type Verdict = { readonly kind: "right" | "in_flight" } | Unchecked | Difference
+/** The verdict on a payment that waits for an operator's decision, or that one has discarded. It is no difference. */
+export interface SetAside {
+  readonly kind: "set_aside" | "discarded"
+  readonly detail: string
+}
+
+/** A `moved` payment belongs to the ledger of another list, which had its address at the time. */
+export type Verdict = { readonly kind: "right" | "in_flight" | "moved" } | Unchecked | SetAside | Difference
 
 /** A payment with its entry, or one of the two that lacks the other. */
 export interface Judged<V = Verdict> {
@@ -32,6 +39,8 @@ export interface Judged<V = Verdict> {
   readonly isPaid?: boolean
   /** Why `--strict` could not check it against a receipt or a fresh trace, so that only the backtest shows its payment. */
   readonly unverified?: string
+  /** Whether an operator has sent it after it was set aside, so that today's monitors need not match it. */
+  readonly wasSent?: boolean
 }
 
 export const RIGHT: Verdict = { kind: "right" }
@@ -41,8 +50,12 @@ export const undecided = (detail: string): Difference => ({ kind: "undecided", c
 
 export const unchecked = (detail: string): Unchecked => ({ kind: "unchecked", detail })
 
-export const countsAsPaid = ({ isPaid, payment }: Judged): boolean => isPaid ?? payment !== undefined
+export const countsAsPaid = ({ isPaid, payment, verdict }: Judged): boolean =>
+  verdict.kind !== "moved" && (isPaid ?? payment !== undefined)
 
 export const isUnchecked = (judged: Judged): judged is Judged<Unchecked> => judged.verdict.kind === "unchecked"
+
+export const isSetAside = (judged: Judged): judged is Judged<SetAside> =>
+  judged.verdict.kind === "set_aside" || judged.verdict.kind === "discarded"
 
 export const differs = (judged: Judged): judged is Judged<Difference> => "cause" in judged.verdict

@@ -128,7 +128,7 @@ it.live("without --rows, it says that it has not read the table", () =>
     const report = JSON.parse((yield* runCommand(`${command} --strict --json`)).output)
     assert.hasAllKeys(
       report,
-      "network from to clean payments inFlight totals findings unchecked remedies unread notes".split(" "),
+      "network from to clean payments inFlight totals findings unchecked setAside remedies unread notes".split(" "),
     )
     assert.deepStrictEqual(Object.keys(report.totals[0]), ["asset", "chain", "ledger", "inFlight"])
   }),
@@ -450,7 +450,8 @@ describe("a deposit that is older than the network's start and every credit", ()
       pay([300])
       const service = yield* deploy({ on: monitorsOf(payments), config: { start: 3 } })
       const values = [addressOf(BOB)]
-      yield* service.resources.changeList("customers", { remove: values })
+      // Otherwise a payment monitor would set the payment aside.
+      yield* service.resources.changeList("customers", { remove: values, afterHead: false })
       pay([4000], BOB)
       yield* service.settle
       yield* service.resources.changeList("customers", { add: values })

@@ -315,10 +315,14 @@ it.live("finds a missing deposit from a sender that is no longer an own wallet",
         .mine(1, [transfer(TOKEN_CONTRACT, BOB, ALICE, amount)])
         .mine(3)
     payFromBob(20)
-    const { check, resources, settle } = yield* deploy({ on })
+    const { url, check, resources, settle } = yield* deploy({ on })
     yield* resources.changeList("customers", { remove: [addressOf(BOB)] })
     refused.add("300")
     payFromBob(300)
+    yield* settle
+    const { findings, setAside } = yield* check("action")
+    assert.deepStrictEqual([findings, setAside.map(({ amount }) => amount)], [[], ["300"]])
+    assert.isNull((yield* runCommand(`blockwatcher dead-letters replay ${setAside[0]!.id} --url ${url}`)).failure)
     yield* settle
     assert.deepStrictEqual(brief(yield* check("action")), ["missing failed 300"])
   }),

@@ -91,7 +91,8 @@ export const testHarms = (payments: boolean): void => {
     Effect.gen(function* () {
       const { deploy, chain, pay } = yield* makeEvmService
       const { resources, settle, check, assertMends } = yield* deploy({ on })
-      yield* resources.changeList("customers", { remove: [addressOf(BOB)] })
+      // Otherwise a payment monitor would lose nothing, and set the payment aside.
+      yield* resources.changeList("customers", { remove: [addressOf(BOB)], ...(payments && { afterHead: false }) })
       chain.mine(2)
       pay([20], BOB).mine(3)
       yield* settle

@@ -73,6 +73,8 @@ export const brief = ({ findings }: Report) => findings.map(({ kind, cause, amou
 
 export interface Deployment {
   readonly on: ReadonlyArray<TypedMonitor>
+  /** The monitors of another ledger, which books nothing. */
+  readonly others?: ReadonlyArray<TypedMonitor>
   readonly name?: string
   readonly formerly?: ReadonlyArray<string>
   /** Whether the process leaves all deliveries waiting. */
@@ -90,6 +92,8 @@ export interface Deployment {
   readonly config?: object
   readonly confirmations?: number
   readonly journalDepth?: number
+  /** Whether matches are pruned as soon as they leave the journal. */
+  readonly prunes?: boolean
   /** A source that takes the place of the built-in ones. */
   readonly plugin?: SourcePlugin<any, any>
 }
@@ -108,6 +112,7 @@ export const makeService = Effect.fnUntraced(function* (
 
   const start = Effect.fnUntraced(function* ({
     on,
+    others,
     name = "credit",
     formerly,
     isIdle,
@@ -120,6 +125,7 @@ export const makeService = Effect.fnUntraced(function* (
     config,
     confirmations,
     journalDepth,
+    prunes,
     plugin,
   }: Deployment) {
     const { network } = on[0]!
@@ -180,11 +186,18 @@ export const makeService = Effect.fnUntraced(function* (
       actions: withoutCredit ? [notify] : [isPlain ? plain : credit, notify],
       eventStore: EventStore.layer(orm).pipe(Layer.orDie),
       prune: true,
-      settings: { ...(journalDepth !== undefined && { journalDepth }), ...(isIdle && { actionConcurrency: 0 }) },
+      settings: {
+        ...(journalDepth !== undefined && { journalDepth }),
+        ...(prunes && { feedRetention: 1, actionRetentionMs: 0 }),
+        ...(isIdle && { actionConcurrency: 0 }),
+      },
       resources: {
         networks: [{ id: network, module, config: { ...base, ...config } }],
         lists: [{ id: "customers", values: listed }, ...lists],
-        sinks: [sink],
+        sinks: [
+          sink,
+          ...(others ? [functionSink({ id: "other", on: others, confirmations: 0, deliver: () => Effect.void })] : []),
+        ],
       },
     })
     yield* releaseNewDatabase(runtime)
@@ -246,7 +259,8 @@ export const makeService = Effect.fnUntraced(function* (
         const { clean, findings, unchecked, unread, totals } = yield* check(one, more)
         const expected = { clean: true, findings: [], unchecked: [], unread: [] }
         assert.deepStrictEqual({ clean, findings, unchecked, unread }, expected, one)
-        for (const { chain, ledger, inFlight } of totals) assert.strictEqual(+chain, +ledger! + +inFlight, one)
+        for (const { chain, ledger, inFlight, setAside = 0 } of totals)
+          assert.strictEqual(+chain, +ledger! + +inFlight + +setAside, one)
       }
     })
 
