@@ -107,7 +107,12 @@ it.live(
       yield* litecoin.mine()
       yield* shows("seen", "seen")
 
-      yield* Effect.promise(() => evm.reorg(1).then(() => evm.mine(1)))
+      yield* Effect.promise(async () => {
+        await evm.reorg(1)
+        // anvil's clock goes back with the block, and a node that seems to be behind makes payments doubtful.
+        await evm.client.request<any>({ method: "anvil_setTime", params: [Date.now()] } as any)
+        await evm.mine(1)
+      })
       yield* litecoin.fork(1)
       yield* shows()
 

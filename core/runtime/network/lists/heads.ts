@@ -88,7 +88,7 @@ export const makeHeadFinder = Effect.fnUntraced(function* (
   /** Step 3, for a batch that ends in this primary. */
   const proveHeads = Effect.fnUntraced(function* (upTo: number) {
     const isPassed = ({ maxHead }: TimedHeads) => maxHead < upTo
-    yield* raiseToSiblings([...unproven.values().filter(isPassed)])
+    yield* raiseToSiblings(unproven.values().filter(isPassed).toArray())
     const passed = unproven.values().filter(isPassed)
     for (const [maxHead, changes] of Map.groupBy(passed, (heads) => heads.maxHead)) {
       const time = yield* timeOfBlock(running, maxHead + 1, upTo)

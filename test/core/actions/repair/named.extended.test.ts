@@ -139,7 +139,7 @@ it.live("it applies a match that no action got only once that is confirmed, and 
     const on = monitorsOf(true)
     const service = yield* deploy({ on, confirmations: 3 })
     const { url, actions, resources, settle } = service
-    yield* resources.changeList("customers", { remove: [addressOf(ALICE)] })
+    yield* resources.changeList("customers", { remove: [addressOf(ALICE)], afterHead: false })
     pay([20]).mine(1)
     yield* settle
     yield* resources.changeList("customers", { add: [addressOf(ALICE)] })
