@@ -1,0 +1,124 @@
+/* What a rename, a deletion or a second monitor does to a payment that is set aside. */
+import { assert, describe, it } from "@effect/vitest"
+import { Effect } from "effect"
+import { addressOf } from "../../../../../../server/devnet/simulated/transfer.ts"
+import { waitFor } from "../../../../../support/wait.ts"
+import { ALICE, BOB, CAROL, DAI, depositsTo, makeExchange, type Server, USDC } from "../exchange.ts"
+
+const USDT = 902
+
+const rename = (server: Server, tokens?: ReadonlyArray<number>) =>
+  Effect.andThen(
+    server.putMonitor({ ...depositsTo("customers", tokens), id: "renamed" }),
+    server.deleteMonitor("customers"),
+  )
+
+describe("after a rename of its monitor,", () => {
+  it.live("an unread late payment is set aside once, and credited once", () =>
+    Effect.gen(function* () {
+      const { start, pay, ledger } = yield* makeExchange({ monitors: [depositsTo("customers")] })
+      const server = yield* start()
+      yield* server.remove("customers", BOB)
+      pay(BOB, 100)
+      yield* rename(server)
+      assert.deepStrictEqual(yield* server.settled, { setAside: ["renamed 100 former_recipient"] })
+      yield* server.deadLetters.replayAll({}, 100, null, { recipient: addressOf(BOB) })
+      assert.deepStrictEqual(yield* server.settled, { renamed: 100 })
+      assert.deepStrictEqual(ledger.entries, [100])
+    }),
+  )
+
+  it.live("a discarded payment does not return in a rewind", () =>
+    Effect.gen(function* () {
+      const { start, pay, ledger } = yield* makeExchange({ monitors: [depositsTo("customers", [USDC, DAI])] })
+      const server = yield* start()
+      pay(ALICE, 5000, { token: DAI })
+      yield* server.putMonitor(depositsTo("customers"))
+      yield* server.settled
+      yield* server.discard(5000)
+      yield* rename(server, [USDC, DAI])
+      yield* server.rewind
+      assert.deepStrictEqual(yield* server.settled, {})
+      assert.isEmpty(ledger.entries)
+    }),
+  )
+})
+
+it.live("a dropped token's payment is not left to a network that had read its block before it got the token", () =>
+  Effect.gen(function* () {
+    const onSecond = (...tokens: Array<number>) => ({
+      ...depositsTo("customers", tokens),
+      id: "other",
+      network: "second",
+    })
+    const { start, pay } = yield* makeExchange({
+      confirmations: 5,
+      second: { confirmations: 1 },
+      monitors: [depositsTo("customers", [USDC, DAI]), onSecond(USDT)],
+    })
+    const server = yield* start()
+    pay(ALICE, 100, { token: DAI })
+    pay(CAROL, 1)
+    yield* server.caughtUp
+    yield* server.putMonitor(depositsTo("customers"))
+    yield* server.putMonitor(onSecond(USDT, DAI))
+    assert.deepStrictEqual(yield* server.settled, { setAside: ["customers 100 no_longer_selected"] })
+  }),
+)
+
+it.live("a rewind after a monitor's deletion keeps what was set aside, and names what was sent", () =>
+  Effect.gen(function* () {
+    const { start, pay, ledger } = yield* makeExchange()
+    const server = yield* start()
+    yield* server.remove("customers", BOB)
+    pay(BOB, 100)
+    pay(BOB, 7)
+    yield* server.settled
+    const paymentIds = (yield* server.letters).map(({ setAside }) => setAside!.paymentId)
+    yield* server.send(100)
+    yield* server.settled
+    yield* server.deleteMonitor("customers")
+    yield* server.rewind
+    yield* server.settled
+    assert.deepStrictEqual(ledger.entries, [100, -100])
+    yield* waitFor("both payments have a dead letter", server.letters, (letters) =>
+      paymentIds.every((id) => letters.some(({ setAside }) => setAside?.paymentId === id)),
+    )
+  }),
+)
+
+it.live("a rewind keeps the credit of a monitor that has always listed the recipient", () =>
+  Effect.gen(function* () {
+    const { start, pay } = yield* makeExchange({
+      lists: { all: [ALICE, BOB] },
+      monitors: [depositsTo("customers"), depositsTo("all")],
+    })
+    const server = yield* start()
+    yield* server.pauseNetwork("eth")
+    pay(BOB, 100)
+    yield* server.remove("customers", BOB)
+    yield* server.resumeNetwork("eth")
+    assert.deepStrictEqual(yield* server.settled, { all: 100, setAside: ["customers 100 list_change_unsure"] })
+    yield* server.send(100)
+    assert.deepStrictEqual(yield* server.settled, { all: 100, customers: 100 })
+    yield* server.rewind
+    assert.deepStrictEqual(yield* server.settled, { all: 100, customers: 100 })
+  }),
+)
+
+it.live("a waiting payment of a dropped token is set aside, although another ledger's monitor has the token", () =>
+  Effect.gen(function* () {
+    const { start, pay, other } = yield* makeExchange({
+      confirmations: 0,
+      ledger: { kind: "action", confirmations: 6 },
+      other: { kind: "webhook" },
+      monitors: [depositsTo("customers", [USDC, DAI]), { ...depositsTo("company", [DAI]), sinks: ["other"] }],
+    })
+    const server = yield* start()
+    pay(ALICE, 100, { token: DAI })
+    yield* server.untilInFeed({ customers: 100 })
+    yield* server.putMonitor(depositsTo("customers"))
+    assert.deepStrictEqual(yield* server.settled, { setAside: ["customers 100 no_longer_selected"] })
+    assert.deepStrictEqual(other!.balances(), {})
+  }),
+)
