@@ -88,10 +88,10 @@ export class MinedBlock {
   }
 
   /** Rules 1 and 2. */
-  #covers({ additions, removal }: Stay): Certainty {
+  #covers({ additions, removal }: Stay, { removesFrom }: Pick<Timeline, "removesFrom"> = this.#timeline): Certainty {
     const primary = this.#primary
     if (!additions.some((seq) => this.#timeline.addsFrom(seq) <= primary)) return NO
-    if (removal === null || primary < this.#timeline.removesFrom(removal, primary)) return YES
+    if (removal === null || primary < removesFrom(removal, primary)) return YES
     if (!this.#wasUnread(removal)) return NO
     const isAfter = (seq: number) => {
       if (this.#heads.isBackdated(seq) || primary > this.#heads.maxHead(seq)) return YES
@@ -137,7 +137,8 @@ export class MinedBlock {
     // The old list also keeps a block that it read before the move, when a reorg or rewind reads that again.
     const wasUnread = this.#wasUnread(rival.removal!)
     if (!wasUnread && stay.additions.some(this.#heads.isBackdated)) return NO
-    if (!isAcrossNetworks || !wasUnread) return Math.min(this.#covers(rival), isBeforeJoining)
+    // The old list has had its blocks even if the monitor that is being backfilled is newer than they are.
+    if (!isAcrossNetworks || !wasUnread) return Math.min(this.#covers(rival, this.#heads), isBeforeJoining)
     const lastHead = Math.max(this.#heads.maxHead(rival.removal!), this.#heads.maxHead(stay.additions[0]))
     return this.#primary <= lastHead ? UNSURE : NO
   }

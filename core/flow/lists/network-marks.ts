@@ -123,7 +123,6 @@ export class NetworkMarks implements Timeline, Heads {
       removesFrom: (seq, primary) => (this.#fixed.has(seq) || primary >= firstLive ? this.removesFrom(seq) : -Infinity),
       ofExclusions: hasPayments ? this.#untilRemoved : undefined,
       heads: this,
-      ignoresOldLists: true,
     }
   }
 

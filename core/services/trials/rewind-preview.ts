@@ -121,7 +121,7 @@ export const makeRewindPreview = Effect.fnUntraced(function* (backtests: Backtes
     // Only the network's owner has its marks in memory.
     const lists = new NetworkMarks()
     for (const mark of marks) lists.add(mark)
-    const timeline = { ...lists.forBackfill(nextOf(after)), ignoresOldLists: false }
+    const timeline = lists.forBackfill(nextOf(after))
     const counts = new Map(Array.from(ends.keys(), (id) => [id, 0]))
     const to = ends.values().reduce((last, { primary }) => Math.max(last, primary), 0)
     return Stream.runForEach(backtests.request([...ends.keys()], { from: nextOf(after), to }, timeline), (item) =>

@@ -1,0 +1,51 @@
+/* Payments about which several changes decide together. The small simulation has found each of these histories. */
+import { assert, it } from "@effect/vitest"
+import { Context, Effect } from "effect"
+import { DeadLetters, endOf } from "../../../../../core/index.ts"
+import { addressOf, TRANSFER } from "../../../../../server/devnet/simulated/transfer.ts"
+import { CREATED, FACTORY } from "../../../../support/factory.ts"
+import { waitFor, waitUntil } from "../../../../support/wait.ts"
+import { BOB, DAI, depositsTo, makeExchange, USDC } from "./exchange.ts"
+
+type Server = Effect.Success<ReturnType<Effect.Success<ReturnType<typeof makeExchange>>["start"]>>
+
+const deadLettersOf = ({ runtime }: Server) => Context.get(runtime, DeadLetters)
+
+const lettersOf = (server: Server) =>
+  Effect.orDie(deadLettersOf(server).list({ first: 100, after: null })).pipe(
+    Effect.map(({ items }) => items.map(({ node }) => node)),
+  )
+
+const untilLetters = (server: Server, count: number) =>
+  waitFor(`${count} dead letters`, lettersOf(server), ({ length }) => length === count)
+
+/** Waits until the former definitions of monitors have read their blocks. */
+const untilEndedHaveRead = ({ stored }: Server) =>
+  waitFor("all is read", Effect.orDie(stored.endedDefinitions("eth")), ({ length }) => length === 0)
+
+const backfill = Effect.fnUntraced(function* (server: Server, monitor: string) {
+  yield* server.backfillMonitor(monitor, { from: 1, sinks: ["ledgers"] })
+  yield* waitFor("the backfill", Effect.orDie(server.backfills), ([job]) => job!.state === "DONE")
+})
+
+const rename = (server: Server, list: string) =>
+  Effect.andThen(server.putMonitor({ ...depositsTo(list), id: "renamed" }), server.deleteMonitor(list))
+
+it.live.each(["company", "renamed"])(
+  "a backfill of %s leaves a payment from before a move to the old list",
+  (monitor) =>
+    Effect.gen(function* () {
+      const { start, pay } = yield* makeExchange()
+      const server = yield* start()
+      pay(BOB, 100)
+      yield* server.settled
+      yield* server.remove("customers", BOB)
+      yield* server.add("company", BOB)
+      pay(BOB, 1)
+      yield* server.settled
+      if (monitor === "renamed") yield* rename(server, "company")
+      yield* server.settled
+      yield* backfill(server, monitor)
+      assert.deepStrictEqual(yield* server.settled, { customers: 100, company: 1 })
+    }),
+)
