@@ -101,13 +101,13 @@ export class MinedBlock {
     return Math.min(this.#isMinedBefore(removal), Math.max(...additions.map(isAfter)))
   }
 
-  #wasUnread(removal: number): boolean {
-    return this.#primary >= this.#heads.removesFrom(removal)
+  #wasUnread(seq: number): boolean {
+    return this.#primary >= this.#heads.removesFrom(seq)
   }
 
   #isMinedBefore(seq: number): Certainty {
     if (this.#primary > this.#heads.maxHead(seq)) return NO
-    return this.#mustDecide || this.#primary <= this.#heads.minHead(seq) ? YES : UNSURE
+    return this.#mustDecide || this.#primary <= this.#heads.minHead(seq) || !this.#wasUnread(seq) ? YES : UNSURE
   }
 
   /** Whether the block is from before a value joined its new list, or null if the two stays are no move. */
@@ -121,8 +121,10 @@ export class MinedBlock {
     const head = hasHead ? heads.maxHead(addition) : heads.addsFrom(addition) - 1
     // If a later block was read before the removal, the value has simply been in both lists.
     if (addition < removal && heads.removesFrom(removal) > head + 1) return null
-    if (hasHead) return this.#isMinedBefore(addition)
-    return this.#primary <= head ? YES : NO
+    if (!hasHead) return this.#primary <= head ? YES : NO
+    // A block from before the removal is also from before a later addition, however little is known of that head.
+    const isBeforeRemoval = !this.#wasUnread(removal) || this.#primary <= heads.minHead(removal)
+    return addition > removal && isBeforeRemoval ? YES : this.#isMinedBefore(addition)
   }
 
   /** Rule 3: whether a stay leaves the block to one in another list. */

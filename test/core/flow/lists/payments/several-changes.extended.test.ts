@@ -49,3 +49,33 @@ it.live.each(["company", "renamed"])(
       assert.deepStrictEqual(yield* server.settled, { customers: 100, company: 1 })
     }),
 )
+
+it.live("a move during a pause casts no doubt on a block that was read before it", () =>
+  Effect.gen(function* () {
+    const { start, pay } = yield* makeExchange()
+    const server = yield* start()
+    const block = pay(BOB, 100)
+    yield* server.settled
+    yield* server.pauseNetwork("eth")
+    yield* server.add("company", BOB)
+    yield* server.remove("customers", BOB)
+    yield* server.rewindNetwork("eth", endOf(block - 1))
+    yield* server.resumeNetwork("eth")
+    assert.deepStrictEqual(yield* server.settled, { customers: 100 })
+    assert.deepStrictEqual(yield* lettersOf(server), [])
+  }),
+)
+
+it.live("a deposit from before a removal needs no operator if the address joins another list during a pause", () =>
+  Effect.gen(function* () {
+    const { start, pay } = yield* makeExchange()
+    const server = yield* start()
+    pay(BOB, 100)
+    yield* server.remove("customers", BOB)
+    yield* server.pauseNetwork("eth")
+    yield* server.add("company", BOB)
+    yield* server.resumeNetwork("eth")
+    assert.deepStrictEqual(yield* server.settled, { customers: 100 })
+    assert.deepStrictEqual(yield* lettersOf(server), [])
+  }),
+)
