@@ -26,7 +26,7 @@ import type { NewMatch } from "../../rules/gates/emission.ts"
 import type { UnselectedPayment } from "../../storage/operations/set-aside/unconfirmed.ts"
 import { SupervisedNetwork } from "./supervised-network.ts"
 
-type Payment = Pick<NewMatch, "monitor" | "cursor" | "time" | "payload">
+type Payment = Pick<NewMatch, "monitor" | "cursor" | "time" | "payload"> & Partial<Pick<NewMatch, "revision">>
 
 /** Leaves out what another definition has included, and this one does not know. */
 const withKnownFields = (type: FieldType, json: unknown): unknown => {
@@ -63,6 +63,9 @@ export const makePaymentJudge = Effect.gen(function* () {
       const tested = { written, interest: interestOf(entry.active.success), config, ...place }
       const defaults = yield* hooks.defaults(tested)
       if ("problems" in defaults || (defaults.fields["kind"] ?? event["kind"]) !== event["kind"]) return false
+      // The hooks take any contract for one of a factory's, so only the payment's own monitor may have one, under any id.
+      const isOwn = entry.stored.definition.id === payment.monitor || entry.stored.matchRevision === payment.revision
+      if (defaults.fields["factory"] !== undefined && !isOwn) return false
       const fields = yield* Effect.fromResult(readFields(shape, written, [defaults.fields]))
       if (yield* hooks.miss(fields, tested)) return false
       const isHit = () => passes(compiled, fields, payment, timeline)

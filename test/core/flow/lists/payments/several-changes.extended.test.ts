@@ -79,3 +79,30 @@ it.live("a deposit from before a removal needs no operator if the address joins 
     assert.deepStrictEqual(yield* lettersOf(server), [])
   }),
 )
+
+it.live("a monitor of a factory's tokens does not release a dropped token that waits for a ledger", () =>
+  Effect.gen(function* () {
+    const address = { factory: { address: FACTORY, event: CREATED, param: "pool", start: 1 } }
+    const selector = {
+      kind: "event",
+      address,
+      event: TRANSFER,
+      args: { to: { list: "customers" } },
+      include: ["payment"],
+    }
+    const monitors = [
+      depositsTo("customers", [USDC, DAI]),
+      { id: "pools", network: "eth", selector, sinks: ["ledgers"] },
+    ]
+    const { start, pay, chain, balances } = yield* makeExchange({ confirmations: 0, ledgerWait: 5, monitors })
+    const server = yield* start()
+    pay(BOB, 5000, { token: DAI })
+    pay(BOB, 7)
+    yield* server.caughtUp
+    yield* server.putMonitor(depositsTo("customers"))
+    chain.mine(5)
+    yield* waitUntil("the other deposit", () => (balances()["customers"] ?? 0) % 10 === 7)
+    assert.deepStrictEqual(balances(), { customers: 7 })
+    assert.include((yield* untilLetters(server, 1))[0]!.payload!.toLowerCase(), addressOf(DAI))
+  }),
+)
