@@ -106,3 +106,42 @@ it.live("a monitor of a factory's tokens does not release a dropped token that w
     assert.include((yield* untilLetters(server, 1))[0]!.payload!.toLowerCase(), addressOf(DAI))
   }),
 )
+
+it.live("sending a late payment for one former list of its recipient discards it for the other", () =>
+  Effect.gen(function* () {
+    const { start, pay } = yield* makeExchange()
+    const server = yield* start()
+    yield* server.remove("customers", BOB)
+    yield* server.add("company", BOB)
+    yield* server.remove("company", BOB)
+    pay(BOB, 100)
+    yield* server.settled
+    const [letter] = yield* untilLetters(server, 2)
+    yield* deadLettersOf(server).replay(letter!.id)
+    assert.deepStrictEqual(yield* server.settled, { [letter!.monitor]: 100 })
+    assert.deepStrictEqual(yield* lettersOf(server), [])
+  }),
+)
+
+it.live("a rename sets a late payment aside only once, and not again after it is sent", () =>
+  Effect.gen(function* () {
+    const { start, pay } = yield* makeExchange()
+    const server = yield* start()
+    yield* server.remove("customers", BOB)
+    pay(BOB, 100)
+    yield* rename(server, "customers")
+    yield* server.settled
+    yield* untilEndedHaveRead(server)
+    const letters = yield* lettersOf(server)
+    assert.deepStrictEqual(
+      letters.map(({ monitor, setAside }) => [monitor, setAside?.code]),
+      [["renamed", "former_recipient"]],
+    )
+    yield* deadLettersOf(server).replay(letters[0]!.id)
+    yield* server.add("customers", BOB)
+    yield* server.putMonitor({ ...depositsTo("customers"), id: "third" })
+    yield* server.settled
+    yield* backfill(server, "third")
+    assert.deepStrictEqual(yield* lettersOf(server), [])
+  }),
+)
