@@ -11,6 +11,7 @@ import { EndedDefinitionEntity } from "../../entities/set-aside.ts"
 import { execute } from "../../orm.ts"
 import { type Queries, run } from "../../queries.ts"
 import { GREATEST, sql } from "../../sql.ts"
+import { readSetAsidePayments } from "./payments.ts"
 
 export interface EndingDefinition {
   readonly definition: MonitorDefinition
@@ -68,12 +69,17 @@ export const readEndedDefinitions = (network: string): Queries<ReadonlyArray<End
 
 /**
  * Makes the ended definitions read again from a primary. After a reorg, that includes blocks which were read before they
- * ended, and before the upgrade, because the new blocks are unread. A rewind asks for the current definitions there.
+ * ended, and before the upgrade, because the new blocks are unread. A rewind asks for the current definitions there, except from
+ * the first payment that is set aside. It has removed that one's dead letters, and no current definition may select it.
  */
 export function* rollBackEndedDefinitions(network: string, next: number, isReorg: boolean): Queries<void> {
   if (isReorg) {
     yield* run(endedDefinitionSql.widenEndedDefinitions, network, next)
     yield* run(endedDefinitionSql.lowerSetsAsideFrom, network, next)
+  } else {
+    const blocks = { from: next, to: Number.MAX_SAFE_INTEGER }
+    const first = (yield* readSetAsidePayments({ network, blocks })).find(({ state }) => state === "waiting")
+    if (first !== undefined) yield* run(endedDefinitionSql.widenEndedDefinitions, network, first.primary)
   }
   yield* run(endedDefinitionSql.lowerEndedDefinitions, network, next)
 }

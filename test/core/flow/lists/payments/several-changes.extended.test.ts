@@ -145,3 +145,40 @@ it.live("a rename sets a late payment aside only once, and not again after it is
     assert.deepStrictEqual(yield* lettersOf(server), [])
   }),
 )
+
+/** Sets a late payment aside, and then deletes its monitor. */
+const outliveMonitor = Effect.fnUntraced(function* (ledgerWait = 0) {
+  const exchange = yield* makeExchange({ ledgerWait })
+  const server = yield* exchange.start()
+  yield* server.remove("customers", BOB)
+  const block = exchange.pay(BOB, 100)
+  yield* server.settled
+  const [letter] = yield* untilLetters(server, 1)
+  yield* server.deleteMonitor("customers")
+  return { ...exchange, server, block, letter: letter! }
+})
+
+it.live("a payment that is set aside outlives its monitor and a rewind", () =>
+  Effect.gen(function* () {
+    const { server, block, letter } = yield* outliveMonitor()
+    yield* server.rewindNetwork("eth", endOf(block - 1))
+    yield* server.settled
+    yield* untilEndedHaveRead(server)
+    const letters = yield* lettersOf(server)
+    assert.deepStrictEqual(
+      letters.map(({ setAside, replayable }) => [setAside, replayable]),
+      [[letter.setAside, true]],
+    )
+  }),
+)
+
+it.live("a dead letter names a payment that was sent, if a rewind reverts it after its monitor is deleted", () =>
+  Effect.gen(function* () {
+    const { server, block, letter } = yield* outliveMonitor()
+    yield* deadLettersOf(server).replay(letter.id)
+    assert.deepStrictEqual(yield* server.settled, { customers: 100 })
+    yield* server.rewindNetwork("eth", endOf(block - 1))
+    assert.deepStrictEqual(yield* server.settled, {})
+    assert.include((yield* lettersOf(server))[0]?.reason, letter.setAside!.paymentId)
+  }),
+)
