@@ -16,7 +16,7 @@ export const makeDecide = Effect.fnUntraced(function* (
   readWaitTerms: Effect.Effect<WaitTerms, NetworkFault>,
   queue: (write: Queueing) => Queueing,
 ): Effect.fn.Return<Decide, never, OwnedNetwork | SupervisedNetwork> {
-  const { owner, storage, onPublished } = yield* OwnedNetwork
+  const { network, owner, storage, status, onPublished } = yield* OwnedNetwork
   const { condition } = yield* SupervisedNetwork
   return Effect.fnUntraced(function* (seq, state) {
     const terms = yield* readWaitTerms
@@ -25,6 +25,8 @@ export const makeDecide = Effect.fnUntraced(function* (
       Effect.map(storage.decidePayment(owner, { ...terms, seq, state }), (result) => (decided = result).rows),
     )
     yield* onPublished(decided.feedPosition)
+    // If no monitor reaches the ledger any more, only this makes the source tell how deep the block is.
+    status.unconfirmed = yield* storage.oldestUnconfirmed(network)
     condition.pipeline?.wakeConfirmer()
     return decided
   }, Effect.uninterruptible)

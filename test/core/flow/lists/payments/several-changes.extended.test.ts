@@ -182,3 +182,15 @@ it.live("a dead letter names a payment that was sent, if a rewind reverts it aft
     assert.include((yield* lettersOf(server))[0]?.reason, letter.setAside!.paymentId)
   }),
 )
+
+it.live("a payment that is sent reaches a ledger with confirmations that has no monitor any more", () =>
+  Effect.gen(function* () {
+    const { server, start, chain, balances, letter } = yield* outliveMonitor(6)
+    yield* server.deleteMonitor("company")
+    yield* server.stop
+    const restarted = yield* start({ monitors: [{ ...depositsTo("company"), sinks: [] }] })
+    yield* deadLettersOf(restarted).replay(letter.id)
+    chain.mine(6)
+    yield* waitUntil("the credit", () => balances()["customers"] === 100)
+  }),
+)
