@@ -29,6 +29,7 @@ import { makeDeploys } from "./deploys.ts"
 import { repairMissedMatches } from "./missed-matches.ts"
 import { makeRollout } from "./rollout.ts"
 import { makeServiceDeploys } from "./services.ts"
+import { decideSetAside } from "./set-aside.ts"
 import { Team } from "./team.ts"
 
 const prepare = async ({ em }: MikroORM) => {
@@ -159,6 +160,7 @@ export const startExchange = Effect.fnUntraced(function* (scene: Scene) {
   })
 
   const review = Effect.gen(function* () {
+    if (team.hasDeployed) yield* decideSetAside(scene)
     const counts = yield* (yield* Actions).counts
     const unfinished = counts.filter(({ state }) => state !== "succeeded" && state !== "cancelled")
     // Reading the faults costs much, and without a deploy only unfinished deliveries can need the operator.
