@@ -11,7 +11,8 @@
  * plugin's function; --postgres uses PostgreSQL.
  *
  * --small plays small seeds instead, which small/oracle.ts judges. It takes none of the flags that add to a seed.
- *   With --postgres, they play only their changes of lists, in real time on a cluster of two servers.
+ *   With --lists, they play only changes of lists and tokens, and the payments that those set aside.
+ *   With --postgres, they play the same part in real time, on a cluster of two servers.
  *   With --restores, they play old copies and restores of a service that pays out, also with --postgres.
  * --watches plays the life of a watch instead, which watches/oracle.ts judges. It takes none of them either.
  *   Among payments, thefts and new owners, each loss and takeover must page once, and nothing else may.
@@ -42,6 +43,7 @@ export const { values: flags } = parseArgs({
     functions: { type: "boolean", default: false },
     postgres: { type: "boolean", default: false },
     small: { type: "boolean", default: false },
+    lists: { type: "boolean", default: false },
     restores: { type: "boolean", default: false },
     watches: { type: "boolean", default: false },
     age: { type: "boolean", default: false },
@@ -68,7 +70,9 @@ if (needsPlainSeed && (needsRules || named?.every(allowsRouting) === false))
 if ([flags.small, flags.watches, flags.age, flags.operators].filter(Boolean).length > 1)
   throw new Error("give only one of --small, --watches, --age and --operators")
 
-if (flags.restores && !flags.small) throw new Error("--restores needs --small")
+if ((flags.lists || flags.restores) && !flags.small) throw new Error("--lists and --restores need --small")
+
+if (flags.lists && flags.restores) throw new Error("give only one of --lists and --restores")
 
 /** The flags that only choose which seeds are played, and where. */
 const CHOOSING = ["--seed", "--list", "--seeds", "--from", "--repeat", "--workers"]

@@ -20,7 +20,8 @@ export interface Played {
 const loadScenario = async (flags: Flags, postgres: Postgres | undefined): Promise<Scenario> => {
   if (flags.small) {
     const { playSmall } = await import("./small/play.ts")
-    return (seed, trace, reached) => playSmall(seed, trace, reached, { postgres, restores: flags.restores })
+    const only = flags.restores ? "restores" : flags.lists || postgres !== undefined ? "lists" : null
+    return (seed, trace, reached) => playSmall(seed, trace, reached, { postgres, only })
   }
   if (flags.watches) return (await import("./watches/play.ts")).playWatch
   if (flags.age) return (await import("./age/play.ts")).playAge

@@ -9,7 +9,8 @@
  * After a rollback that removes a monitor, any team must follow a fault to get the missed deposits (exchange/missed-matches.ts).
  * Customers also repeat requests, and the bank may reject repeated calls. Half of the exchanges use batches (../batches.ts).
  *
- * Every fourth seed then plays changes of two ledgers' lists (lists/play.ts). On PostgreSQL, every seed plays only those.
+ * Every fourth seed then plays changes of two ledgers' lists (lists/play.ts). With `--lists`, or on PostgreSQL, every seed
+ * plays only those.
  * Another fourth plays deposits that trigger payouts without a key (payouts/play.ts).
  * With `--restores`, a seed plays only the loss of a database instead (restores/play.ts).
  */
@@ -161,7 +162,7 @@ export const playSmall = (
   seed: number,
   trace: (line: string) => void,
   reached: Set<string>,
-  { postgres, restores }: { readonly postgres: Postgres | undefined; readonly restores: boolean },
+  { postgres, only }: { readonly postgres: Postgres | undefined; readonly only: "lists" | "restores" | null },
 ): Promise<ReadonlyArray<string>> =>
   Effect.gen(function* () {
     const violations: Array<string> = []
@@ -177,12 +178,12 @@ export const playSmall = (
     }
     const randomFor = (stream: string) => new Random(seed, stream)
     const startChain = CHAINS[seed % CHAINS.length]!
-    if (restores) {
+    if (only === "restores") {
       yield* playRestores({ seed, randomFor, log, reach, report }, startChain, postgres !== undefined)
       return violations
     }
     const lists = playLists({ randomFor, log, reach, report }, startChain, postgres)
-    if (postgres !== undefined) return yield* Effect.as(lists, violations)
+    if (only === "lists") return yield* Effect.as(lists, violations)
     const nodes = randomFor("nodes").pick([1, 2, 2, 3])
     const chain = yield* startChain(randomFor("chain"), nodes, countsPayments(seed))
     const declares = playsDeploy(seed) && randomFor("team").chance(0.5)

@@ -26,6 +26,8 @@ import {
 
 const [TOKEN, OTHER_TOKEN, PAYER, WALLET, FIRST_CUSTOMER] = [1, 2, 3, 4, 100]
 
+const [OWN_WALLET, FIRST_FURTHER_TOKEN] = [5, 10]
+
 const SELECTORS = {
   token: { kind: "event", address: addressOf(TOKEN), event: TRANSFER, args: { to: CUSTOMERS } },
   pool: {
@@ -104,6 +106,17 @@ export const startChain: StartChain = Effect.fnUntraced(function* (random, count
   /** By amount, so that a fork mines the same transaction again. */
   const sent = new Map<number, Sent>()
 
+  /** The transfers of further tokens, by the hash of their transaction. */
+  const ofFurtherTokens = new Map<string | undefined, Transfer>()
+
+  const sendFurtherToken = (one: Transfer): Sent => {
+    const { customer, amount } = one
+    const [token, from] = [FIRST_FURTHER_TOKEN + one.token!, one.isFromWallet ? OWN_WALLET : PAYER]
+    ofFurtherTokens.set(word(amount), one)
+    const logs = [transfer(token, from, FIRST_CUSTOMER + customer, amount)]
+    return { hash: word(amount), from: addressOf(from), to: addressOf(token), logs }
+  }
+
   const send = ({ customer, amount }: Transfer, length: number, pool: number): Sent => {
     const [monitor, to] = [random.pick(monitors), FIRST_CUSTOMER + customer]
     const repeated = <A>(one: A) => Array.from({ length }, () => one)
@@ -124,7 +137,8 @@ export const startChain: StartChain = Effect.fnUntraced(function* (random, count
     const createsPool = monitors.includes("pool") && transfers.length > 0 && random.chance(0.5) && !isCreated()
     const transactions: Array<Sent> = createsPool ? [{ to: FACTORY, logs: [created(pool)] }] : []
     for (const one of transactionsOf(transfers)) {
-      if (!sent.has(one.amount)) sent.set(one.amount, send(one, one.count, pool))
+      if (!sent.has(one.amount))
+        sent.set(one.amount, one.token === undefined ? send(one, one.count, pool) : sendFurtherToken(one))
       transactions.push(sent.get(one.amount)!)
     }
     const logs = transactions.flatMap((one, transaction) => one.logs.map((log) => ({ ...log, transaction })))
@@ -140,10 +154,13 @@ export const startChain: StartChain = Effect.fnUntraced(function* (random, count
     return fork.fromGenesis.map(({ number, hash, transactions }) => ({
       number,
       hash,
-      transfers: [...(hits.get(number) ?? []), ...transactions.flatMap(coinPaidBy)].map(({ to, value }) => ({
-        customer: Number(to) - FIRST_CUSTOMER,
-        amount: Number(value),
-      })),
+      transfers: [
+        ...[...(hits.get(number) ?? []), ...transactions.flatMap(coinPaidBy)].map(({ to, value }) => ({
+          customer: Number(to) - FIRST_CUSTOMER,
+          amount: Number(value),
+        })),
+        ...transactions.flatMap((transaction) => ofFurtherTokens.get(transaction.hash) ?? []),
+      ],
     }))
   }
 
@@ -179,6 +196,11 @@ export const startChain: StartChain = Effect.fnUntraced(function* (random, count
       ...((monitors.includes("coin") || monitors.includes("inner")) && {
         safe: { kind: "event", address: CUSTOMERS, event: SAFE_RECEIVED },
       }),
+    },
+    tokens: {
+      addressOf: (token) => addressOf(FIRST_FURTHER_TOKEN + token),
+      selectorOf: (address) => ({ ...SELECTORS.token, address }),
+      wallet: addressOf(OWN_WALLET),
     },
     urls: nodes.map(({ url }) => url),
     isFinal: false,

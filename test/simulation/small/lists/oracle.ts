@@ -1,90 +1,207 @@
 /*
- * Which list's ledger must get a payment, after its recipient was added, removed and moved without any option.
+ * Judges each ledger by the rule that a payment never vanishes. history.ts says what the user's changes mean for a payment.
  *
- * 1. A removed address keeps the blocks that were mined while it was listed.
- * 2. An added address counts in all unread blocks.
- * 3. The earlier head of a move divides the blocks between its two lists.
+ * 1. A payment of an accepted token to an address that has been listed is credited, set aside or discarded, and only one
+ *    of those. Only `afterHead`, or a fault that names the payment, excuses it. The ledgers of two lists never both have it.
+ * 2. Without the operator, a ledger gets only what belongs to its list and is still selected. It never gets what was set
+ *    aside or discarded, unless a reorg has removed it while it waited.
+ * 3. Nothing is set aside without a reason. So with a healthy node, a deposit from before a removal needs no operator.
  *
- * Either result is accepted only where it depends on when a block was read. Two credits never are.
+ * A rewind takes back for good what was read before an edit, if no monitor selects it now. A restore forgets what was found and decided after its backup.
  */
 import type { Block } from "../chains/chain.ts"
-import { nameOf } from "../oracle.ts"
+import { nameOf, type PaymentEvent } from "../oracle.ts"
+import { type Code, type History, type ListId, LISTS, type Mined } from "./history.ts"
 
-export const LISTS = ["customers", "company"] as const
-
-export type ListId = (typeof LISTS)[number]
-
-/** Where the chain and the network stood at a change. */
-export interface Moment {
-  readonly head: number
-  /** Whether the network was reading, so that it knows the head. Otherwise it has only the times of the blocks. */
-  readonly isExact: boolean
-  /** The last block that the network may take for older than the change. */
-  lastPossibleHead: number
-  /** The last block that the network may have read. */
-  readonly readable: number
+export interface Ledger {
+  /** The id of its sink. */
+  readonly id: string
+  readonly list: ListId
+  /** How many blocks it waits for, with those of the network. */
+  readonly confirmations: number
 }
 
-/** A time for which an address was in a list. */
-interface Stay {
-  readonly list: ListId
-  /** Null for a list's first values. */
-  readonly added: Moment | null
-  removed: Moment | null
+/** A dead letter of a payment that is set aside. */
+export interface Letter {
+  readonly id: string
+  readonly ledger: Ledger
+  readonly monitor: string
+  readonly code: Code
+  readonly paymentId: string
+  readonly event: PaymentEvent
 }
 
-/** A payment that a ledger holds, by the name that `nameOf` gives it. */
-export interface Credit {
-  readonly list: ListId
-  readonly name: string
+/** What the ledgers and the runtime show at one time. */
+export interface View {
+  /** The amounts that each ledger holds. A ledger counts a payment once, however many matches report it. */
+  readonly credits: ReadonlyMap<Ledger, ReadonlySet<number>>
+  readonly letters: ReadonlyArray<Letter>
+  /** The texts of all faults, and the reasons of the dead letters that cannot be sent. */
+  readonly notices: ReadonlyArray<string>
+}
+
+/** What has happened to one payment. */
+interface Fate {
+  /** The ledgers that have had it at some time. */
+  readonly credited: Set<string>
+  /** The hashes of the blocks in which it was set aside. */
+  readonly setAsideIn: Set<string>
+  readonly codes: Set<Code>
+  /** The list for which the operator has sent it. */
+  sentTo: ListId | null
+  /** The monitors for which the operator has discarded it, each with its list. */
+  readonly discardedFor: Map<string, ListId>
 }
 
 export class ListOracle {
-  /** The stays of each customer, oldest first. They never overlap. */
-  readonly #stays = new Map<number, Array<Stay>>()
+  readonly #history: History
+  readonly #report: (violation: string) => void
+  /** The blocks of each payment on all forks, oldest first, by its amount. */
+  readonly #payments = new Map<number, Array<Mined>>()
+  readonly #ids = new Map<number, string>()
+  readonly #takenBack = new Set<Mined>()
+  #fates = new Map<number, Fate>()
 
-  listOf(customer: number): ListId | null {
-    const last = this.#stays.get(customer)?.at(-1)
-    return last?.removed === null ? last.list : null
+  constructor(history: History, report: (violation: string) => void) {
+    const reported = new Set<string>()
+    this.#history = history
+    this.#report = (violation) => void (reported.has(violation) || (reported.add(violation), report(violation)))
   }
 
-  /** Notes that a customer leaves any list, and joins this one. A move that adds first counts from its addition. */
-  note(customer: number, list: ListId | null, moment: Moment | null): void {
-    const stays = this.#stays.get(customer) ?? []
-    this.#stays.set(customer, stays)
-    if (this.listOf(customer) !== null) stays.at(-1)!.removed = moment
-    if (list !== null) stays.push({ list, added: moment, removed: null })
+  noteBlock({ number, hash, transfers }: Block, order: number): void {
+    for (const transfer of transfers)
+      this.#payments.getOrInsert(transfer.amount, []).push({ ...transfer, block: number, hash, order })
   }
 
-  /** How the credits differ from the chain, once all its payments are confirmed. */
-  *differences(blocks: ReadonlyArray<Block>, credits: ReadonlyArray<Credit>): Generator<string> {
-    const unexplained = Map.groupBy(credits, ({ name }) => name)
-    for (const block of blocks) {
-      for (const { customer, amount } of block.transfers) {
-        const name = nameOf({ block, value: `${amount}` })
-        const got = (unexplained.get(name) ?? []).map(({ list }) => list)
-        unexplained.delete(name)
-        const { allowed, isDue } = this.#judge(customer, block.number)
-        const told = `${name}, of customer ${customer}, went to [${got.join()}], and may go to [${[...allowed].join()}]`
-        if (got.length > 1) yield `doubled: ${told}`
-        else if (got.some((list) => !allowed.has(list))) yield `invented: ${told}`
-        else if (got.length === 0 && isDue) yield `lost: ${told}`
-      }
+  /** Notes that a backup begins. Returns the function to call once a new generation has started from it. */
+  noteBackup(): () => void {
+    const fates = structuredClone(this.#fates)
+    return () => void (this.#fates = fates)
+  }
+
+  /** A rewind is the user's way to take back what a monitor should not have selected, and warns of that. */
+  noteRewind(to: number): void {
+    for (const mined of this.#payments.values().flatMap((blocks) => blocks))
+      if (mined.block > to && this.#history.isEditedAway(mined)) this.#takenBack.add(mined)
+  }
+
+  /** Notes that the operator is about to send a payment. Returns the function to call if that is refused. */
+  noteSent({ event, ledger }: Letter): () => void {
+    const fate = this.#fateOf(this.minedOf(event))
+    const before = fate.sentTo
+    fate.sentTo = ledger.list
+    return () => void (fate.sentTo = before)
+  }
+
+  noteDiscarded({ event, monitor, ledger }: Letter): void {
+    this.#fateOf(this.minedOf(event)).discardedFor.set(monitor, ledger.list)
+  }
+
+  minedOf(event: PaymentEvent): Mined {
+    const mined = this.#payments.get(Number(event.payment!.amount))?.find(({ hash }) => hash === event.block.hash)
+    if (mined === undefined) throw new Error(`invented: ${nameOf(event)} was never mined`)
+    this.#ids.set(mined.amount, event.payment!.id)
+    return mined
+  }
+
+  /** Judges a payment at the moment when a ledger gets it. */
+  checkCredit(ledger: Ledger, event: PaymentEvent, head: number): void {
+    const mined = this.minedOf(event)
+    const fate = this.#fateOf(mined)
+    const wrong = fate.sentTo === ledger.list ? null : this.#whyNotCredit(ledger, mined, fate)
+    if (wrong !== null) this.#report(`invented: ${ledger.id} gets a payment that ${wrong}: ${this.#tell(mined)}`)
+    if (mined.block + ledger.confirmations > head) this.#report(`early: ${ledger.id} gets ${this.#tell(mined)}`)
+    fate.credited.add(ledger.id)
+  }
+
+  /** Judges a payment that is seen to be set aside. */
+  checkLetter({ ledger, monitor, code, event }: Letter): void {
+    const mined = this.minedOf(event)
+    const fate = this.#fateOf(mined)
+    const told = `${ledger.id} has a letter of ${monitor} with ${code}`
+    // What is set aside for one monitor is set aside for any that finds it later.
+    const isFoundAgain = fate.codes.has(code) || (fate.codes.size > 0 && code === "list_change_unsure")
+    if (!isFoundAgain && !this.#reasonsFor(mined).has(code)) this.#report(`needless: ${told}: ${this.#tell(mined)}`)
+    if (fate.discardedFor.has(monitor))
+      this.#report(`returned: ${told}, although it is discarded: ${this.#tell(mined)}`)
+    fate.setAsideIn.add(mined.hash)
+    fate.codes.add(code)
+  }
+
+  /** What is wrong, once all blocks with payments are confirmed and the runtime has nothing left to do. */
+  *differences(blocks: ReadonlyArray<Block>, view: View): Generator<string> {
+    const onChain = blocks.flatMap(({ hash, transfers }) =>
+      transfers.map(({ amount }) => this.#payments.get(amount)!.find((mined) => mined.hash === hash)!),
+    )
+    for (const mined of onChain) for (const wrong of this.#judge(mined, view)) yield `${wrong}: ${this.#tell(mined)}`
+    const amounts = new Set(onChain.map(({ amount }) => amount))
+    for (const [{ id }, held] of view.credits)
+      for (const amount of held.difference(amounts)) yield `orphaned: ${id} has ${amount}`
+    for (const { ledger, event } of view.letters)
+      if (!blocks.some(({ hash }) => hash === event.block.hash))
+        yield `orphaned: ${nameOf(event)} is set aside for ${ledger.id}`
+  }
+
+  *#judge(mined: Mined, { credits, letters, notices }: View): Generator<string> {
+    const fate = this.#fateOf(mined)
+    const ledgers = [...credits.keys()]
+    const crediting = ledgers.filter((ledger) => credits.get(ledger)!.has(mined.amount))
+    const waiting = letters
+      .filter(({ event }) => event.payment!.amount === `${mined.amount}`)
+      .map(({ ledger }) => ledger)
+    const discarded = new Set(fate.discardedFor.values().filter((list) => list !== fate.sentTo))
+    if (new Set(crediting.map(({ list }) => list)).size > 1) yield "doubled: the ledgers of both lists have it"
+    for (const ledger of crediting) {
+      if (discarded.has(ledger.list)) yield `doubled: ${ledger.id} has it, although it is discarded`
+      // A ledger keeps what it has while another ledger of its monitor waits for the operator.
+      for (const other of waiting.filter((one) => one === ledger || one.list !== ledger.list))
+        yield `doubled: ${ledger.id} has it, and it is set aside for ${other.id}`
     }
-    for (const name of unexplained.keys()) yield `orphaned: ${name}`
+
+    const id = this.#ids.get(mined.amount)
+    if (id !== undefined && notices.some((notice) => notice.includes(id))) return
+    const served = [...crediting, ...waiting]
+    const lists = fate.sentTo === null ? LISTS.filter((list) => served.some((one) => one.list === list)) : [fate.sentTo]
+    if (this.#history.isExcused(mined) && fate.sentTo === null) return
+    for (const ledger of ledgers.filter((one) => lists.includes(one.list) && !served.includes(one)))
+      if (!discarded.has(ledger.list)) yield `lost: ${ledger.id} lacks it`
+    if (lists.length === 0 && discarded.size === 0 && this.#isOwed(mined, fate)) yield "lost: no ledger has it"
   }
 
-  /** The lists that may get a payment, and whether one of them must. */
-  #judge(customer: number, block: number) {
-    const allowed = new Set<ListId>()
-    for (const { list, added, removed } of this.#stays.get(customer) ?? []) {
-      if (removed !== null && block > removed.lastPossibleHead) continue
-      if (added === null || block > added.head) {
-        allowed.add(list)
-        if (removed === null || block <= removed.head) return { allowed, isDue: true }
-      } else if (removed === null) return { allowed: allowed.add(list), isDue: block > added.readable }
-      else if (block <= removed.readable || !added.isExact) allowed.add(list)
-    }
-    return { allowed, isDue: false }
+  #isOwed(mined: Mined, fate: Fate): boolean {
+    return (this.#history.isOwed(mined) && !this.#takenBack.has(mined)) || fate.setAsideIn.has(mined.hash)
+  }
+
+  #whyNotCredit({ id, list, confirmations }: Ledger, mined: Mined, fate: Fate): string | null {
+    const history = this.#history
+    if (fate.sentTo !== null) return `was sent to the ledgers of ${fate.sentTo}`
+    if (fate.discardedFor.size > 0) return "was discarded"
+    if (fate.setAsideIn.has(mined.hash) && !fate.credited.has(id)) return "was set aside"
+    if (!history.belongsTo(list, mined)) return "is not its own"
+    const isSelected = this.#payments
+      .get(mined.amount)!
+      .some((one) => history.wasSelectedWith(confirmations, list, one))
+    return isSelected || fate.credited.has(id) ? null : "is not selected"
+  }
+
+  #reasonsFor(mined: Mined): ReadonlySet<Code> {
+    return new Set(LISTS.flatMap((list) => [...this.#history.reasonsFor(list, mined)]))
+  }
+
+  #fateOf({ amount }: Mined): Fate {
+    return this.#fates.getOrInsertComputed(amount, () => ({
+      credited: new Set(),
+      setAsideIn: new Set(),
+      codes: new Set(),
+      sentTo: null,
+      discardedFor: new Map(),
+    }))
+  }
+
+  #tell(mined: Mined): string {
+    const { amount, block, hash, customer, token, isFromWallet } = mined
+    const name = nameOf({ block: { number: block, hash }, value: `${amount}` })
+    const kind = `${token === undefined ? "" : ` of token ${token}`}${isFromWallet ? " from the wallet" : ""}`
+    return `${name}${kind}, to customer ${customer}, ${this.#history.describe(mined)}`
   }
 }
