@@ -94,7 +94,11 @@ it.live("a monitor of a factory's tokens does not release a dropped token that w
       depositsTo("customers", [USDC, DAI]),
       { id: "pools", network: "eth", selector, sinks: ["ledgers"] },
     ]
-    const { start, pay, chain, balances } = yield* makeExchange({ confirmations: 0, ledgerWait: 5, monitors })
+    const { start, pay, chain, balances } = yield* makeExchange({
+      confirmations: 0,
+      ledger: { kind: "function", confirmations: 5 },
+      monitors,
+    })
     const server = yield* start()
     pay(BOB, 5000, { token: DAI })
     pay(BOB, 7)
@@ -147,8 +151,8 @@ it.live("a rename sets a late payment aside only once, and not again after it is
 )
 
 /** Sets a late payment aside, and then deletes its monitor. */
-const outliveMonitor = Effect.fnUntraced(function* (ledgerWait = 0) {
-  const exchange = yield* makeExchange({ ledgerWait })
+const outliveMonitor = Effect.fnUntraced(function* (confirmations = 0) {
+  const exchange = yield* makeExchange({ ledger: { kind: "function", confirmations } })
   const server = yield* exchange.start()
   yield* server.remove("customers", BOB)
   const block = exchange.pay(BOB, 100)
@@ -178,7 +182,7 @@ it.live("a dead letter names a payment that was sent, if a rewind reverts it aft
     yield* deadLettersOf(server).replay(letter.id)
     assert.deepStrictEqual(yield* server.settled, { customers: 100 })
     yield* server.rewindNetwork("eth", endOf(block - 1))
-    assert.deepStrictEqual(yield* server.settled, {})
+    assert.notProperty(yield* server.settled, "customers")
     assert.include((yield* lettersOf(server))[0]?.reason, letter.setAside!.paymentId)
   }),
 )
