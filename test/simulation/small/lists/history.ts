@@ -199,7 +199,9 @@ export class History {
       )
     const isUnsure =
       removals.length > 0 && isInDoubt(mined.customer, stays.findLast((stay) => isWithin(mined, stay))?.doubts)
-    const isSafe = !isUnsure && own.some((stay) => isWithin(mined, stay))
+    // A move that adds first divides the blocks at its addition.
+    const within = stays.filter((stay) => isWithin(mined, stay))
+    const isSafe = !isUnsure && within.at(-1)?.list === list
     const ownRemovals = isSafe ? [] : removals.filter((stay) => stay.list === list)
     const reasons = new Set<Code>()
     if (own.length === 0) return reasons
