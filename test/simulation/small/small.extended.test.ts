@@ -95,6 +95,10 @@ it(
   },
 )
 
+it("a deposit does not vanish if its monitor is deleted during a rewind", { timeout: 120_000 }, async () => {
+  await expectToPass(["--small", "--lists"], [71])
+})
+
 it("addresses are removed and moved on a cluster", { tags: ["PostgreSQL"], timeout: 600_000 }, async () => {
   await expectToPass(["--small", "--postgres"], [1, 4])
 })

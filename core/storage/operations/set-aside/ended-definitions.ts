@@ -54,10 +54,16 @@ export const endedDefinitionSql = {
 
 const UNREAD = `p.minted_primary + CASE p.minted_secondary WHEN ${MAX_SECONDARY} THEN 1 ELSE 0 END`
 
-/** A rewind reads again from the oldest delivery that waited for confirmations, because it cancels those. */
+/**
+ * A rewind reads again from the oldest delivery that waited for confirmations, because it cancels those. If one is under way,
+ * its blocks count as unread.
+ */
 const KEEP = `INSERT INTO ended_definitions (network, number, definition, ledgers, changed_at, from_primary, next_primary)
   SELECT p.network, 1 + coalesce((SELECT max(number) FROM ended_definitions WHERE network = p.network), 0), ?, ?, CAST(? AS bigint),
-    coalesce((SELECT min(primary_pos) FROM deliveries WHERE state = 'unconfirmed' AND network = p.network), ${UNREAD}), ${UNREAD}
+    coalesce((SELECT min(place) FROM (
+      SELECT min(primary_pos) AS place FROM deliveries WHERE state = 'unconfirmed' AND network = p.network
+      UNION ALL SELECT from_primary + CASE from_secondary WHEN ${MAX_SECONDARY} THEN 1 ELSE 0 END
+        FROM invalidations WHERE network = p.network) places), ${UNREAD}), ${UNREAD}
   FROM pipelines p WHERE p.network = ? AND p.minted_primary IS NOT NULL`
 
 /** Keeps a definition that a change ends, unless its network has not begun to read. */
