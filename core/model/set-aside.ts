@@ -28,7 +28,7 @@ export interface PaymentDoubt {
   /** The ids of the monitor's lists of recipients, joined by commas. */
   readonly recipientLists: string
   /** Set if its recipient has moved to this monitor's list, and the block may belong to the old one. */
-  readonly isArrival?: boolean
+  readonly isMoved?: boolean
   /** Set if its recipient is also known to a list on another network of the chain. */
   readonly isAcrossNetworks?: boolean
   /** Set if only a definition that has ended selects it. */

@@ -109,8 +109,7 @@ it.live(
 
       yield* Effect.promise(async () => {
         await evm.reorg(1)
-        // anvil's clock goes back with the block, and a node that seems to be behind makes payments doubtful.
-        await evm.client.request<any>({ method: "anvil_setTime", params: [Date.now()] } as any)
+        await evm.resetClock()
         await evm.mine(1)
       })
       yield* litecoin.fork(1)

@@ -84,6 +84,7 @@ it.live("each asset has its own minimum, and a reorg loses a deposit of a token 
     edit("credit.ts", "[USDC, DAI]", "[USDC]")
     const second = yield* start
     yield* wait(() => chain.node.reorg(13))
+    yield* wait(() => chain.node.resetClock())
     yield* chain.pay(ALICE, parseEther("20"), { token: DAI })
     yield* chain.pay(BOB, usdc(75))
     yield* chain.mine(12)

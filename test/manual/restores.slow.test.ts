@@ -94,7 +94,7 @@ it.live("a restore from before an address was retired keeps its deposits, and se
       letters.filter((line) => line.includes("list_change_unsure")),
       2,
     )
-    const [id] = letters.find((line) => line.includes("75000000"))!.split(" ")
+    const [, id] = letters[letters.findIndex((line) => line.includes("75000000")) - 1]!.split(" ")
     yield* run(`npx blockwatcher dead-letters replay ${id}`)
     yield* waitForDeposits("bob 25000000", "bob 75000000", "alice 400000000", "alice 1000000")
   }),

@@ -118,6 +118,11 @@ export class Anvil {
   async reorg(depth: number): Promise<void> {
     await this.client.request<any>({ method: "anvil_reorg", params: [depth, []] } as any)
   }
+
+  /** Sets the node's clock to the present. A reorg takes it back with the blocks, so that the node seems to be behind. */
+  async resetClock(): Promise<void> {
+    await this.client.request<any>({ method: "anvil_setTime", params: [Date.now()] } as any)
+  }
 }
 
 /** Starts a node that ends with the scope. */

@@ -87,6 +87,12 @@ export class MinedBlock {
     return Math.max(NO, ...staysOf(list, index).map(countsIn))
   }
 
+  /** Whether a value has moved from a list to one of these others. */
+  hasMovedOn(list: List, index: number, rivals: ReadonlyArray<Rival>): boolean {
+    const others = rivals.flatMap((rival) => staysOf(rival.list, rival.index))
+    return staysOf(list, index).some((stay) => others.some((other) => this.#isBeforeMove(stay, other) !== null))
+  }
+
   /** Rules 1 and 2. */
   #covers({ additions, removal }: Stay, { removesFrom }: Pick<Timeline, "removesFrom"> = this.#timeline): Certainty {
     const primary = this.#primary

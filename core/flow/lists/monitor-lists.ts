@@ -25,7 +25,7 @@ const minedBlockAt = (primary: number, timeline: Timeline, mustDecide: boolean):
 }
 
 /** A value of an event for which a list might also give the other answer. */
-interface DoubtedValue extends Pick<PaymentDoubt, "code" | "isArrival" | "isAcrossNetworks"> {
+interface DoubtedValue extends Pick<PaymentDoubt, "code" | "isMoved" | "isAcrossNetworks"> {
   /** The list, the value's index in it, and its role. */
   readonly key: string
 }
@@ -131,11 +131,11 @@ export class MonitorLists implements ListScope {
     const removals = list.rememberedRemovals(index)
     const { heads } = timeline
     if (heads === undefined || !this.#payments!.setsAside || removals.length + rivals.length === 0) return counts
-    const doubt = (code: SetAsideCode, isArrival = false) =>
+    const doubt = (code: SetAsideCode, isMoved = false) =>
       this.#doubt(counts, {
         key: `${use.list} ${index} ${parties}`,
         code,
-        isArrival,
+        isMoved,
         isAcrossNetworks: rivals.some(({ isOfSibling }) => isOfSibling),
       })
     if (parties === undefined) {
@@ -149,7 +149,9 @@ export class MonitorLists implements ListScope {
         ? false
         : doubt("list_change_unsure", list.isMember(index) && block.counts(list, index, []) === YES)
     if (counts || !removals.some((seq) => heads.removesFrom(seq) <= primary)) return counts
-    return doubt(parties === "senders" ? "former_sender" : "former_recipient")
+    if (parties === "senders") return doubt("former_sender")
+    const isMoved = new MinedBlock(primary, timeline, heads, true).hasMovedOn(list, index, this.#rivalsOf(use, text))
+    return doubt("former_recipient", isMoved)
   }
 
   /** Whether a change of a list may decide about the event that was matched last. */
@@ -177,7 +179,10 @@ export class MonitorLists implements ListScope {
 
   #doubtOf(values: ReadonlyArray<DoubtedValue>, isHit: boolean): PaymentDoubt {
     const deciding = values.find(({ code }) => code === "list_change_unsure") ?? values[0]!
-    return { ...Struct.omit(deciding, ["key"]), isHit, recipientLists: this.recipientLists }
+    // Gas from a former wallet to a former deposit address must not look like a customer's late payment.
+    const mayBeOwn = deciding.code === "former_recipient" && this.#doubted.some(({ code }) => code === "former_sender")
+    const code = mayBeOwn ? "former_sender" : deciding.code
+    return { ...Struct.omit(deciding, ["key"]), code, isHit, recipientLists: this.recipientLists }
   }
 
   /** The ids of the monitor's lists of recipients, as `PaymentDoubt` has them. */

@@ -70,8 +70,10 @@ const readBlocks = Effect.fnUntraced(function* (running: RunningSource, ended: E
     const anchors = eventAnchorsOf(batch)
     const hashes = new Map(anchors.map(({ primary, hash }) => [primary, hash]))
     const matches = matchEvents(network, monitors, () => ledgers, batch.events, null).matches.flatMap((match) => {
+      if (paymentIdOf(match.payload) === undefined) return []
       const { failure: _, ...found } = match
-      return paymentIdOf(match.payload) ? { ...found, doubt, hash: hashes.get(match.cursor.primary) ?? null } : []
+      const isMoved = match.doubt?.isMoved ?? false
+      return { ...found, doubt: { ...doubt, isMoved }, hash: hashes.get(match.cursor.primary) ?? null }
     })
     if (matches.length > 0) yield* running.pipeline.commitLate({ anchors, matches })
   })

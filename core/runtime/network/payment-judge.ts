@@ -63,9 +63,8 @@ export const makePaymentJudge = Effect.gen(function* () {
       const tested = { written, interest: interestOf(entry.active.success), config, ...place }
       const defaults = yield* hooks.defaults(tested)
       if ("problems" in defaults || (defaults.fields["kind"] ?? event["kind"]) !== event["kind"]) return false
-      // The hooks take any contract for one of a factory's, so only the payment's own monitor may have one, under any id.
-      const isOwn = entry.stored.definition.id === payment.monitor || entry.stored.matchRevision === payment.revision
-      if (defaults.fields["factory"] !== undefined && !isOwn) return false
+      // The hooks take any contract for one of a factory's, so they can only judge the definition that has found it.
+      if (defaults.fields["factory"] !== undefined && entry.stored.matchRevision !== payment.revision) return false
       const fields = yield* Effect.fromResult(readFields(shape, written, [defaults.fields]))
       if (yield* hooks.miss(fields, tested)) return false
       const isHit = () => passes(compiled, fields, payment, timeline)

@@ -43,7 +43,10 @@ export const sendNamedPayments = Effect.fnUntraced(function* (
   const refusalOf = (payment: SetAsidePayment): string | null => {
     if (byPayment.get(payment.paymentId)!.some(({ recipientLists }) => recipientLists !== payment.recipientLists))
       return `payment ${payment.paymentId} is set aside for several monitors; name the monitor or the dead letter that should get it`
-    if (named.paymentId !== undefined || !isListedAgain(catalog, payment)) return null
+    if (named.paymentId !== undefined) return null
+    if (payment.code === "former_sender")
+      return `payment ${payment.paymentId} may be your own money, because it comes from a former wallet or deposit address; send it by its ID, or discard it`
+    if (!isListedAgain(catalog, payment)) return null
     return `${named.recipient} has been listed again, so it may have a new owner; send each of its payments by its ID`
   }
   // A decision covers all ledgers of a monitor, so a sink does not narrow it. A group has one code.

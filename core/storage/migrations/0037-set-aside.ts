@@ -10,7 +10,7 @@ export const statements: Statements = ({ text, keyed }) => [
     state ${text} not null,
     recipient ${text},
     recipient_lists ${text} not null,
-    is_arrival integer not null,
+    is_moved integer not null,
     primary_pos bigint not null,
     secondary_pos bigint not null,
     match_id ${text} not null,
@@ -24,7 +24,6 @@ export const statements: Statements = ({ text, keyed }) => [
     definition ${text} not null,
     ledgers ${text} not null,
     changed_at bigint not null,
-    from_primary bigint not null,
     next_primary bigint not null,
     head bigint,
     primary key (network, number)

@@ -10,8 +10,7 @@ import { columnsOf, rowOf } from "../../columns.ts"
 import { EndedDefinitionEntity } from "../../entities/set-aside.ts"
 import { execute } from "../../orm.ts"
 import { type Queries, run } from "../../queries.ts"
-import { GREATEST, sql } from "../../sql.ts"
-import { readSetAsidePayments } from "./payments.ts"
+import { sql } from "../../sql.ts"
 
 export interface EndingDefinition {
   readonly definition: MonitorDefinition
@@ -46,24 +45,13 @@ export const endedDefinitionSql = {
   endedDefinitions: sql`SELECT ${ENDED} FROM ended_definitions
     WHERE network = $1 AND (head IS NULL OR next_primary <= head + 1) ORDER BY number`,
   advanceEndedDefinition: sql`UPDATE ended_definitions SET next_primary = $3, head = $4 WHERE network = $1 AND number = $2`,
-  widenEndedDefinitions: sql`UPDATE ended_definitions SET from_primary = $2 WHERE network = $1 AND from_primary > $2`,
-  lowerEndedDefinitions: sql`UPDATE ended_definitions SET next_primary = ${GREATEST}(from_primary, $2)
-    WHERE network = $1 AND next_primary > $2`,
+  lowerEndedDefinitions: sql`UPDATE ended_definitions SET next_primary = $2 WHERE network = $1 AND next_primary > $2`,
   lowerSetsAsideFrom: sql`UPDATE pipelines SET sets_aside_from = $2 WHERE network = $1 AND sets_aside_from > $2`,
 }
 
-const UNREAD = `p.minted_primary + CASE p.minted_secondary WHEN ${MAX_SECONDARY} THEN 1 ELSE 0 END`
-
-/**
- * A rewind reads again from the oldest delivery that waited for confirmations, because it cancels those. If one is under way,
- * its blocks count as unread.
- */
-const KEEP = `INSERT INTO ended_definitions (network, number, definition, ledgers, changed_at, from_primary, next_primary)
+const KEEP = `INSERT INTO ended_definitions (network, number, definition, ledgers, changed_at, next_primary)
   SELECT p.network, 1 + coalesce((SELECT max(number) FROM ended_definitions WHERE network = p.network), 0), ?, ?, CAST(? AS bigint),
-    coalesce((SELECT min(place) FROM (
-      SELECT min(primary_pos) AS place FROM deliveries WHERE state = 'unconfirmed' AND network = p.network
-      UNION ALL SELECT from_primary + CASE from_secondary WHEN ${MAX_SECONDARY} THEN 1 ELSE 0 END
-        FROM invalidations WHERE network = p.network) places), ${UNREAD}), ${UNREAD}
+    p.minted_primary + CASE p.minted_secondary WHEN ${MAX_SECONDARY} THEN 1 ELSE 0 END
   FROM pipelines p WHERE p.network = ? AND p.minted_primary IS NOT NULL`
 
 /** Keeps a definition that a change ends, unless its network has not begun to read. */
@@ -74,18 +62,11 @@ export const readEndedDefinitions = (network: string): Queries<ReadonlyArray<End
   ENDED.all(endedDefinitionSql.endedDefinitions, network)
 
 /**
- * Makes the ended definitions read again from a primary. After a reorg, that includes blocks which were read before they
- * ended, and before the upgrade, because the new blocks are unread. A rewind asks for the current definitions there, except from
- * the first payment that is set aside. It has removed that one's dead letters, and no current definition may select it.
+ * Makes the ended definitions read again from a primary. That includes blocks which were read before they ended, because the
+ * rollback has retracted their payments, and no current definition may select them. After a reorg, it also includes blocks
+ * from before the upgrade, because the new ones are unread.
  */
 export function* rollBackEndedDefinitions(network: string, next: number, isReorg: boolean): Queries<void> {
-  if (isReorg) {
-    yield* run(endedDefinitionSql.widenEndedDefinitions, network, next)
-    yield* run(endedDefinitionSql.lowerSetsAsideFrom, network, next)
-  } else {
-    const blocks = { from: next, to: Number.MAX_SAFE_INTEGER }
-    const first = (yield* readSetAsidePayments({ network, blocks })).find(({ state }) => state === "waiting")
-    if (first !== undefined) yield* run(endedDefinitionSql.widenEndedDefinitions, network, first.primary)
-  }
+  if (isReorg) yield* run(endedDefinitionSql.lowerSetsAsideFrom, network, next)
   yield* run(endedDefinitionSql.lowerEndedDefinitions, network, next)
 }

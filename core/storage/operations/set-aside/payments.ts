@@ -27,7 +27,7 @@ export interface SetAsideRecord {
   /** As in `PaymentDoubt`. */
   readonly recipientLists: string
   /** As in `PaymentDoubt`. */
-  readonly isArrival: boolean
+  readonly isMoved: boolean
   /** Where it was last found, and as which match. */
   readonly cursor: Cursor
   readonly matchId: string
@@ -54,7 +54,7 @@ const FIELDS = {
   ...Struct.omit(s, ["primaryPos", "secondaryPos"]),
   code: s.code.narrow<SetAsideCode>(),
   state: s.state.narrow<SetAsideRecord["state"]>(),
-  isArrival: s.isArrival.map(Boolean),
+  isMoved: s.isMoved.map(Boolean),
   cursor: cursorIn(s),
 }
 const RECORD = rowOf(FIELDS)
@@ -81,7 +81,7 @@ export const setAsideSql = {
   setAsideByRecipient: sql`SELECT ${LISTED} FROM set_aside_payments s WHERE s.recipient = $1`,
   setAsideByBlocks: sql`SELECT ${LISTED} FROM set_aside_payments s WHERE s.network = $1 AND s.primary_pos BETWEEN $2 AND $3`,
   putSetAsideRecord: sql`INSERT INTO set_aside_payments
-      (payment_id, monitor, network, code, state, recipient, recipient_lists, primary_pos, secondary_pos, match_id, is_arrival)
+      (payment_id, monitor, network, code, state, recipient, recipient_lists, primary_pos, secondary_pos, match_id, is_moved)
     VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11) ON CONFLICT (payment_id, monitor) DO UPDATE SET
       network = excluded.network, code = excluded.code, state = excluded.state, primary_pos = excluded.primary_pos,
       secondary_pos = excluded.secondary_pos, match_id = excluded.match_id`,
@@ -104,7 +104,7 @@ export const readSetAsideRecords = (paymentIds: ReadonlyArray<string>): Queries<
 export const putSetAsideRecord = (record: SetAsideRecord): Queries<number> => {
   const { paymentId, monitor, network, code, state, recipient, recipientLists, cursor, matchId } = record
   const values = [paymentId, monitor, network, code, state, recipient, recipientLists, cursor.primary, cursor.secondary]
-  return run(setAsideSql.putSetAsideRecord, ...values, matchId, Number(record.isArrival))
+  return run(setAsideSql.putSetAsideRecord, ...values, matchId, Number(record.isMoved))
 }
 
 /** Ends the dead letters of the match that a record points to. */

@@ -63,18 +63,17 @@ interface Delivered {
 /** What becomes of a payment, and the record to store if it has one. */
 interface Verdict {
   readonly outcome: "pass" | "drop" | "setAside"
-  readonly record?: Pick<SetAsideRecord, "code" | "state" | "isArrival">
+  readonly record?: Pick<SetAsideRecord, "code" | "state" | "isMoved">
 }
 
 const PASS: Verdict = { outcome: "pass" }
 const DROP: Verdict = { outcome: "drop" }
 
-type Side = Pick<SetAsideRecord, "isArrival" | "recipientLists">
+type Side = Pick<SetAsideRecord, "isMoved" | "recipientLists">
 
 /** Whether two monitors that have set one payment aside are the two sides of a move, so that only one may get it. */
 export const areRivals = (a: Side, b: Side): boolean =>
-  (a.isArrival || b.isArrival) &&
-  new Set(a.recipientLists.split(",")).isDisjointFrom(new Set(b.recipientLists.split(",")))
+  (a.isMoved || b.isMoved) && new Set(a.recipientLists.split(",")).isDisjointFrom(new Set(b.recipientLists.split(",")))
 
 const paymentsAmong = (emissions: ReadonlyArray<Emission>, { mayKeep, monitorOf }: LedgerTerms): Array<Found> => {
   const monitors = new Map<string, ReturnType<typeof monitorOf>>()
@@ -133,14 +132,14 @@ function* wasCredited(network: string, match: NewMatch, { mayKeep, monitorOf }: 
 
 /** Rule 6. The feed counts only if it is this monitor's ledger too, so that a chat message never replaces a credit. */
 const isLeftToOther = ({ match, ledgers }: Found, delivered: ReadonlyArray<Delivered>, network: string): boolean => {
-  const { code = "list_change_unsure", isAcrossNetworks, isDeliveredElsewhere } = match.doubt ?? {}
+  const { code, isAcrossNetworks, isDeliveredElsewhere } = match.doubt ?? {}
   const others = delivered.filter(
     (one) => one.id !== match.id && (one.ledgers.length > 0 || ledgers.includes(FEED_LEDGER)),
   )
   // The other side of a move may have credited it before the move.
   if (code === "list_change_unsure") return isAcrossNetworks === true && others.some((one) => one.network !== network)
-  // A monitor that records all transfers says nothing about whether this one is a deposit.
-  if (code === "former_sender")
+  // A monitor that records all transfers says nothing about whether this one is a deposit. Nor does a decision for other ledgers.
+  if (code === "former_sender" || code === undefined)
     return others.some((one) => ledgers.every((ledger) => ledger === FEED_LEDGER || one.ledgers.includes(ledger)))
   return isDeliveredElsewhere === true || others.length > 0
 }
@@ -202,13 +201,13 @@ export function* screenPayments(
     const { doubt } = match
     // Without a doubt, another monitor has set it aside, and its recipient has come here since.
     const { code = "list_change_unsure", isHit = true } = doubt ?? {}
-    const isArrival = doubt === undefined || doubt.isArrival === true
-    const recordAs = (state: SetAsideRecord["state"]) => ({ code, state, isArrival })
+    const isMoved = doubt === undefined || doubt.isMoved === true
+    const recordAs = (state: SetAsideRecord["state"]) => ({ code, state, isMoved })
     const hasOther = isLeftToOther(found, delivered.get(paymentId) ?? [], network)
     if (doubt?.isOfEndedDefinition && (hasOther || namesakesOf(found, true).length > 0)) return DROP
     if (earlier !== undefined) return verdictByRecord(earlier, doubt)
     const sent = records.get(paymentId)?.filter(({ state }) => state === "sent") ?? []
-    if (doubt !== undefined && sent.some((other) => areRivals(other, { isArrival, recipientLists })))
+    if (doubt !== undefined && sent.some((other) => areRivals(other, { isMoved, recipientLists })))
       return { outcome: "drop", record: recordAs("discarded") }
     if (doubt !== undefined && code !== "no_longer_selected" && match.cursor.primary < setsAsideFrom)
       return isHit ? PASS : DROP

@@ -100,6 +100,6 @@ export function* setAsideUnconfirmed(
       yield* run(unconfirmedPaymentSql.setAsideUnconfirmed, seq, now, nextDied(), monitor, reason)
     const recipientLists = terms.monitorOf(monitor)?.recipientLists ?? ""
     const about = { paymentId, monitor, network, recipient: recipientIn(payload), recipientLists, cursor, matchId }
-    yield* putSetAsideRecord({ ...about, code, state: "waiting", isArrival: false })
+    yield* putSetAsideRecord({ ...about, code, state: "waiting", isMoved: false })
   }
 }

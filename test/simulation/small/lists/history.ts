@@ -122,15 +122,6 @@ export class History {
     this.#selections[list].push({ began, ended: null, ...selected })
   }
 
-  /** Whether an edit has stopped selecting a payment after its block may have been read. A rewind then takes it back. */
-  isEditedAway(mined: Mined): boolean {
-    return this.#staysOf(mined.customer).some(({ list }) => {
-      const selections = this.#selections[list]
-      const last = selections.findLast(({ names }) => names(mined))
-      return last !== undefined && last.ended !== null && this.#mayBeRead(mined, last.ended)
-    })
-  }
-
   /** Whether this is a payment of an accepted token to an address that has been listed, and no `afterHead` excuses it. */
   isOwed(mined: Mined): boolean {
     if (mined.isFromWallet && (this.walletLeft === null || !isAfter(mined, this.walletLeft))) return false

@@ -7,7 +7,7 @@
  *    aside or discarded, unless a reorg has removed it while it waited.
  * 3. Nothing is set aside without a reason. So with a healthy node, a deposit from before a removal needs no operator.
  *
- * A rewind takes back for good what was read before an edit, if no monitor selects it now. A restore forgets what was found and decided after its backup.
+ * A restore forgets what was found and decided after its backup.
  */
 import type { Block } from "../chains/chain.ts"
 import { nameOf, type PaymentEvent } from "../oracle.ts"
@@ -59,7 +59,6 @@ export class ListOracle {
   /** The blocks of each payment on all forks, oldest first, by its amount. */
   readonly #payments = new Map<number, Array<Mined>>()
   readonly #ids = new Map<number, string>()
-  readonly #takenBack = new Set<Mined>()
   #fates = new Map<number, Fate>()
 
   constructor(history: History, report: (violation: string) => void) {
@@ -77,12 +76,6 @@ export class ListOracle {
   noteBackup(): () => void {
     const fates = structuredClone(this.#fates)
     return () => void (this.#fates = fates)
-  }
-
-  /** A rewind is the user's way to take back what a monitor should not have selected, and warns of that. */
-  noteRewind(to: number): void {
-    for (const mined of this.#payments.values().flatMap((blocks) => blocks))
-      if (mined.block > to && this.#history.isEditedAway(mined)) this.#takenBack.add(mined)
   }
 
   /** Notes that the operator is about to send a payment. Returns the function to call if that is refused. */
@@ -169,7 +162,7 @@ export class ListOracle {
   }
 
   #isOwed(mined: Mined, fate: Fate): boolean {
-    return (this.#history.isOwed(mined) && !this.#takenBack.has(mined)) || fate.setAsideIn.has(mined.hash)
+    return this.#history.isOwed(mined) || fate.setAsideIn.has(mined.hash)
   }
 
   #whyNotCredit({ id, list, confirmations }: Ledger, mined: Mined, fate: Fate): string | null {

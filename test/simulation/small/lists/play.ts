@@ -122,7 +122,6 @@ class Play {
     reach("lists: a rewind")
     log(`the network is rewound to block ${to}`)
     stage.noteUnread(to + 1)
-    stage.oracle.noteRewind(to)
     await stage.program.ask(Resources.use(({ rewindNetwork }) => rewindNetwork(NETWORK, endOf(to))))
   }
 

@@ -1,32 +1,14 @@
 /* Payments about which several changes decide together. The small simulation has found each of these histories. */
 import { assert, it } from "@effect/vitest"
-import { Context, Effect } from "effect"
-import { DeadLetters, endOf } from "../../../../../core/index.ts"
+import { Effect } from "effect"
+import { endOf } from "../../../../../core/index.ts"
 import { addressOf, TRANSFER } from "../../../../../server/devnet/simulated/transfer.ts"
 import { CREATED, FACTORY } from "../../../../support/factory.ts"
 import { waitFor, waitUntil } from "../../../../support/wait.ts"
-import { BOB, DAI, depositsTo, makeExchange, USDC } from "./exchange.ts"
-
-type Server = Effect.Success<ReturnType<Effect.Success<ReturnType<typeof makeExchange>>["start"]>>
-
-const deadLettersOf = ({ runtime }: Server) => Context.get(runtime, DeadLetters)
-
-const lettersOf = (server: Server) =>
-  Effect.orDie(deadLettersOf(server).list({ first: 100, after: null })).pipe(
-    Effect.map(({ items }) => items.map(({ node }) => node)),
-  )
+import { BOB, DAI, depositsTo, makeExchange, type Server, USDC } from "./exchange.ts"
 
 const untilLetters = (server: Server, count: number) =>
-  waitFor(`${count} dead letters`, lettersOf(server), ({ length }) => length === count)
-
-/** Waits until the former definitions of monitors have read their blocks. */
-const untilEndedHaveRead = ({ stored }: Server) =>
-  waitFor("all is read", Effect.orDie(stored.endedDefinitions("eth")), ({ length }) => length === 0)
-
-const backfill = Effect.fnUntraced(function* (server: Server, monitor: string) {
-  yield* server.backfillMonitor(monitor, { from: 1, sinks: ["ledgers"] })
-  yield* waitFor("the backfill", Effect.orDie(server.backfills), ([job]) => job!.state === "DONE")
-})
+  waitFor(`${count} dead letters`, server.letters, ({ length }) => length === count)
 
 const rename = (server: Server, list: string) =>
   Effect.andThen(server.putMonitor({ ...depositsTo(list), id: "renamed" }), server.deleteMonitor(list))
@@ -45,7 +27,7 @@ it.live.each(["company", "renamed"])(
       yield* server.settled
       if (monitor === "renamed") yield* rename(server, "company")
       yield* server.settled
-      yield* backfill(server, monitor)
+      yield* server.backfill(monitor)
       assert.deepStrictEqual(yield* server.settled, { customers: 100, company: 1 })
     }),
 )
@@ -62,7 +44,7 @@ it.live("a move during a pause casts no doubt on a block that was read before it
     yield* server.rewindNetwork("eth", endOf(block - 1))
     yield* server.resumeNetwork("eth")
     assert.deepStrictEqual(yield* server.settled, { customers: 100 })
-    assert.deepStrictEqual(yield* lettersOf(server), [])
+    assert.deepStrictEqual(yield* server.letters, [])
   }),
 )
 
@@ -76,7 +58,7 @@ it.live("a deposit from before a removal needs no operator if the address joins 
     yield* server.add("company", BOB)
     yield* server.resumeNetwork("eth")
     assert.deepStrictEqual(yield* server.settled, { customers: 100 })
-    assert.deepStrictEqual(yield* lettersOf(server), [])
+    assert.deepStrictEqual(yield* server.letters, [])
   }),
 )
 
@@ -121,9 +103,9 @@ it.live("sending a late payment for one former list of its recipient discards it
     pay(BOB, 100)
     yield* server.settled
     const [letter] = yield* untilLetters(server, 2)
-    yield* deadLettersOf(server).replay(letter!.id)
+    yield* server.deadLetters.replay(letter!.id)
     assert.deepStrictEqual(yield* server.settled, { [letter!.monitor]: 100 })
-    assert.deepStrictEqual(yield* lettersOf(server), [])
+    assert.deepStrictEqual(yield* server.letters, [])
   }),
 )
 
@@ -135,18 +117,18 @@ it.live("a rename sets a late payment aside only once, and not again after it is
     pay(BOB, 100)
     yield* rename(server, "customers")
     yield* server.settled
-    yield* untilEndedHaveRead(server)
-    const letters = yield* lettersOf(server)
+    const letters = yield* server.letters
     assert.deepStrictEqual(
       letters.map(({ monitor, setAside }) => [monitor, setAside?.code]),
       [["renamed", "former_recipient"]],
     )
-    yield* deadLettersOf(server).replay(letters[0]!.id)
+    yield* server.deadLetters.replay(letters[0]!.id)
     yield* server.add("customers", BOB)
     yield* server.putMonitor({ ...depositsTo("customers"), id: "third" })
     yield* server.settled
-    yield* backfill(server, "third")
-    assert.deepStrictEqual(yield* lettersOf(server), [])
+    yield* server.backfill("third")
+    yield* server.settled
+    assert.deepStrictEqual(yield* server.letters, [])
   }),
 )
 
@@ -167,8 +149,7 @@ it.live("a payment that is set aside outlives its monitor and a rewind", () =>
     const { server, block, letter } = yield* outliveMonitor()
     yield* server.rewindNetwork("eth", endOf(block - 1))
     yield* server.settled
-    yield* untilEndedHaveRead(server)
-    const letters = yield* lettersOf(server)
+    const letters = yield* server.letters
     assert.deepStrictEqual(
       letters.map(({ setAside, replayable }) => [setAside, replayable]),
       [[letter.setAside, true]],
@@ -179,11 +160,11 @@ it.live("a payment that is set aside outlives its monitor and a rewind", () =>
 it.live("a dead letter names a payment that was sent, if a rewind reverts it after its monitor is deleted", () =>
   Effect.gen(function* () {
     const { server, block, letter } = yield* outliveMonitor()
-    yield* deadLettersOf(server).replay(letter.id)
+    yield* server.deadLetters.replay(letter.id)
     assert.deepStrictEqual(yield* server.settled, { customers: 100 })
     yield* server.rewindNetwork("eth", endOf(block - 1))
     assert.notProperty(yield* server.settled, "customers")
-    assert.include((yield* lettersOf(server))[0]?.reason, letter.setAside!.paymentId)
+    assert.include((yield* server.letters)[0]?.reason, letter.setAside!.paymentId)
   }),
 )
 
@@ -193,7 +174,7 @@ it.live("a payment that is sent reaches a ledger with confirmations that has no 
     yield* server.deleteMonitor("company")
     yield* server.stop
     const restarted = yield* start({ monitors: [{ ...depositsTo("company"), sinks: [] }] })
-    yield* deadLettersOf(restarted).replay(letter.id)
+    yield* restarted.deadLetters.replay(letter.id)
     chain.mine(6)
     yield* waitUntil("the credit", () => balances()["customers"] === 100)
   }),

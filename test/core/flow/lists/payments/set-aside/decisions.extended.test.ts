@@ -185,6 +185,18 @@ describe("a replay", () => {
     }),
   )
 
+  it.live("by recipient leaves out what a former wallet has sent to that address", () =>
+    Effect.gen(function* () {
+      const { server, pay } = yield* withLatePayment()
+      yield* server.remove("own", WALLET)
+      pay(BOB, 5000, { from: WALLET })
+      yield* server.settled
+      const counts = yield* server.deadLetters.replayAll({}, 1000, null, { recipient: addressOf(BOB) })
+      assert.include(counts, { delivered: 1, skipped: 1 })
+      assert.deepStrictEqual(yield* server.settled, { customers: 100, setAside: ["customers 5000 former_sender"] })
+    }),
+  )
+
   it.live.each(["customers", "company"])("needs the ID once the address is listed again, in %s", (list) =>
     Effect.gen(function* () {
       const { server } = yield* withLatePayment()
@@ -330,6 +342,24 @@ describe("after a rewind, a payment of a dropped token", () => {
       yield* waitFor("a fault names the payment", server.faults, (all) =>
         all.some(({ text }) => text.includes(paymentId)),
       )
+    }),
+  )
+
+  it.live.each(["an edit", "a deletion"])("that was credited before %s is set aside", (change) =>
+    Effect.gen(function* () {
+      const { start, pay, ledger } = yield* makeExchange({
+        monitors: [depositsTo("customers", [USDC, DAI]), depositsTo("company")],
+      })
+      const server = yield* start()
+      pay(ALICE, 100, { token: DAI })
+      yield* server.settled
+      yield* change === "an edit" ? server.putMonitor(depositsTo("customers")) : server.deleteMonitor("customers")
+      yield* server.settled
+      yield* server.rewind
+      assert.deepStrictEqual(yield* server.settled, DROPPED)
+      yield* server.send(100)
+      yield* server.settled
+      assert.deepStrictEqual(ledger.entries, [100, -100, 100])
     }),
   )
 
