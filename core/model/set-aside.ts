@@ -27,7 +27,7 @@ export interface PaymentDoubt {
   readonly isHit: boolean
   /** The ids of the monitor's lists of recipients, joined by commas. */
   readonly recipientLists: string
-  /** Set if its recipient has moved to this monitor's list, and the block may belong to the old one. */
+  /** Set if its recipient has moved to or from this monitor's list, so that the other list may claim the payment too. */
   readonly isMoved?: boolean
   /** Set if its recipient is also known to a list on another network of the chain. */
   readonly isAcrossNetworks?: boolean

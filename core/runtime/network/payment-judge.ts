@@ -107,10 +107,22 @@ export const makePaymentJudge = Effect.gen(function* () {
     return { recipientLists, isFeed: ledgers.includes(FEED_LEDGER) }
   }
 
+  const hasMoved: PaymentJudge["hasMoved"] = ({ recipient, recipientLists: from }, to) => {
+    if (recipient === null) return false
+    const historyIn = (ids: string) =>
+      ids.split(",").flatMap((id) => {
+        const list = catalog.lists.get(id)
+        return list.history(list.values.indexOf(recipient))
+      })
+    const removals = historyIn(from).flatMap((seq) => (seq < 0 ? -seq : []))
+    return historyIn(to).some((addition) => removals.some((removal) => addition > removal))
+  }
+
   const judge: PaymentJudge = {
     mayKeep: (recipient) => mayKeepLedger(around, recipient),
     siblings: () => catalog.siblingsOf(network),
     monitorOf,
+    hasMoved,
 
     askOthers: Effect.fnUntraced(function* (match, includesOwnNetwork = false) {
       const { doubt, monitor } = match

@@ -31,6 +31,8 @@ export interface LedgerTerms {
   readonly mayKeep: (recipient: string) => boolean
   /** The other networks of the chain. */
   readonly siblings: () => ReadonlyArray<string>
+  /** Whether a payment's recipient has left the lists for which it was set aside, and has then joined one of these. */
+  readonly hasMoved: (payment: SetAsideRecord, recipientLists: string) => boolean
   /** What is known of a monitor that has a ledger, or undefined for any other. */
   readonly monitorOf: (
     monitor: string,
@@ -199,15 +201,17 @@ export function* screenPayments(
   function* verdictOf(found: Found, earlier: SetAsideRecord | undefined, ledgerTerms: LedgerTerms): Queries<Verdict> {
     const { match, paymentId, recipientLists } = found
     const { doubt } = match
-    // Without a doubt, another monitor has set it aside, and its recipient has come here since.
+    // Without a doubt, another monitor has set it aside, and its recipient may have come here since.
     const { code = "list_change_unsure", isHit = true } = doubt ?? {}
-    const isMoved = doubt === undefined || doubt.isMoved === true
+    const others = records.get(paymentId) ?? []
+    const hasLeft = (other: SetAsideRecord) => ledgerTerms.hasMoved(other, recipientLists)
+    const isMoved = doubt?.isMoved === true || others.some(hasLeft)
     const recordAs = (state: SetAsideRecord["state"]) => ({ code, state, isMoved })
     const hasOther = isLeftToOther(found, delivered.get(paymentId) ?? [], network)
     if (doubt?.isOfEndedDefinition && (hasOther || namesakesOf(found, true).length > 0)) return DROP
     if (earlier !== undefined) return verdictByRecord(earlier, doubt)
-    const sent = records.get(paymentId)?.filter(({ state }) => state === "sent") ?? []
-    if (doubt !== undefined && sent.some((other) => areRivals(other, { isMoved, recipientLists })))
+    const sent = others.filter((other) => other.state === "sent" && (doubt !== undefined || hasLeft(other)))
+    if (sent.some((other) => areRivals(other, { isMoved, recipientLists })))
       return { outcome: "drop", record: recordAs("discarded") }
     if (doubt !== undefined && code !== "no_longer_selected" && match.cursor.primary < setsAsideFrom)
       return isHit ? PASS : DROP

@@ -109,6 +109,20 @@ it.live("sending a late payment for one former list of its recipient discards it
   }),
 )
 
+it.live("a late payment that was sent is not set aside for a list that its recipient joins afterwards", () =>
+  Effect.gen(function* () {
+    const { start, pay } = yield* makeExchange()
+    const server = yield* start()
+    yield* server.remove("customers", BOB)
+    pay(BOB, 100)
+    yield* server.settled
+    yield* server.send(100)
+    yield* server.add("company", BOB)
+    yield* server.backfill("company")
+    assert.deepStrictEqual(yield* server.settled, { customers: 100 })
+  }),
+)
+
 it.live("a rename sets a late payment aside only once, and not again after it is sent", () =>
   Effect.gen(function* () {
     const { start, pay } = yield* makeExchange()
