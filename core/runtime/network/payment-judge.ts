@@ -104,7 +104,7 @@ export const makePaymentJudge = Effect.gen(function* () {
     const ledgers = entry === undefined ? [] : paymentLedgersOf(around, entry)
     if (entry === undefined || ledgers.length === 0) return undefined
     const recipientLists = Result.getOrUndefined(entry.active)?.compiled.lists?.recipientLists ?? ""
-    return { recipientLists, isFeed: ledgers.includes(FEED_LEDGER) }
+    return { recipientLists, ledgers }
   }
 
   const hasMoved: PaymentJudge["hasMoved"] = ({ recipient, recipientLists: from }, to) => {
@@ -128,7 +128,7 @@ export const makePaymentJudge = Effect.gen(function* () {
       const { doubt, monitor } = match
       if (doubt === undefined || doubt.code === "list_change_unsure") return match
       const networks = [...(includesOwnNetwork ? [network] : []), ...catalog.siblingsOf(network)]
-      const isFeed = monitorOf(monitor)?.isFeed ?? match.sinks?.includes(FEED_LEDGER) ?? false
+      const isFeed = (monitorOf(monitor)?.ledgers ?? match.sinks ?? []).includes(FEED_LEDGER)
       for (const other of yield* othersSelecting(networks, match, isFeed)) {
         if (yield* covers(other, match)) return { ...match, doubt: { ...doubt, isDeliveredElsewhere: true } }
       }

@@ -2,7 +2,7 @@
  * Decides, in the commit of matches, which payments are set aside. Live batches, late batches and backfills all pass here,
  * so none of them can send such a payment. The first rule that fits applies:
  *
- * 1. Only an ended definition has found it, and a current monitor has delivered it or set it aside. It is dropped.
+ * 1. Only an ended definition has found it, and a current monitor has delivered it, or has set it aside after a rename. It is dropped.
  * 2. The monitor has set it aside before, perhaps under a former id. It is sent, dropped or set aside again, as decided.
  * 3. It is in doubt because of a move, and the other side has sent it. It is discarded.
  * 4. It has no doubt, and no other monitor has set it aside. It is an ordinary match.
@@ -36,7 +36,7 @@ export interface LedgerTerms {
   /** What is known of a monitor that has a ledger, or undefined for any other. */
   readonly monitorOf: (
     monitor: string,
-  ) => (Pick<PaymentDoubt, "recipientLists"> & { readonly isFeed: boolean }) | undefined
+  ) => (Pick<PaymentDoubt, "recipientLists"> & { readonly ledgers: ReadonlyArray<string> }) | undefined
 }
 
 export const screenSql = {
@@ -87,7 +87,7 @@ const paymentsAmong = (emissions: ReadonlyArray<Emission>, { mayKeep, monitorOf 
     const paymentId =
       recipientLists === undefined || match.failure !== undefined ? undefined : paymentIdOf(match.payload)
     if (recipientLists === undefined || paymentId === undefined) return []
-    const toFeed = monitor?.isFeed === true && pk === undefined ? [FEED_LEDGER] : []
+    const toFeed = monitor?.ledgers.includes(FEED_LEDGER) && pk === undefined ? [FEED_LEDGER] : []
     const ledgers = [...new Set([...emission.sinks.filter(mayKeep), ...toFeed])]
     return { emission, match, paymentId, ledgers, recipientLists }
   })
@@ -128,7 +128,7 @@ function* wasCredited(network: string, match: NewMatch, { mayKeep, monitorOf }: 
   if (stored === undefined) return false
   const recipients = (yield* recipientsOf(network, [{ pk: stored.pk, keptAt: match.cursor.primary }]))(stored.pk)
   const ledgers = recipients.filter(({ sink, kind }) => kind === "match" && mayKeep(sink))
-  if (ledgers.length === 0) return monitorOf(match.monitor)?.isFeed === true
+  if (ledgers.length === 0) return monitorOf(match.monitor)?.ledgers.includes(FEED_LEDGER) === true
   return ledgers.every(({ state }) => state === "delivered")
 }
 
@@ -198,6 +198,13 @@ export function* screenPayments(
         (terms.monitorOf(other.monitor) !== undefined) === exist,
     )
 
+  /** Whether a payment's monitor is gone, and one with its lists and all its ledgers has set the payment aside. */
+  const isSetAsideUnderNewId = (found: Found) =>
+    terms.monitorOf(found.match.monitor) === undefined &&
+    namesakesOf(found, true).some(({ monitor }) =>
+      new Set(found.ledgers).isSubsetOf(new Set(terms.monitorOf(monitor)!.ledgers)),
+    )
+
   function* verdictOf(found: Found, earlier: SetAsideRecord | undefined, ledgerTerms: LedgerTerms): Queries<Verdict> {
     const { match, paymentId, recipientLists } = found
     const { doubt } = match
@@ -208,7 +215,7 @@ export function* screenPayments(
     const isMoved = doubt?.isMoved === true || others.some(hasLeft)
     const recordAs = (state: SetAsideRecord["state"]) => ({ code, state, isMoved })
     const hasOther = isLeftToOther(found, delivered.get(paymentId) ?? [], network)
-    if (doubt?.isOfEndedDefinition && (hasOther || namesakesOf(found, true).length > 0)) return DROP
+    if (doubt?.isOfEndedDefinition && (hasOther || isSetAsideUnderNewId(found))) return DROP
     if (earlier !== undefined) return verdictByRecord(earlier, doubt)
     const sent = others.filter((other) => other.state === "sent" && (doubt !== undefined || hasLeft(other)))
     if (sent.some((other) => areRivals(other, { isMoved, recipientLists })))

@@ -66,6 +66,29 @@ it.live("a dropped token's payment is not left to a network that had read its bl
   }),
 )
 
+it.live.each(["edited", "deleted"])(
+  "a payment is set aside for both ledgers of one list, if one monitor is %s",
+  (how) =>
+    Effect.gen(function* () {
+      const second = (...tokens: Array<number>) => ({
+        ...depositsTo("customers", tokens),
+        id: "second",
+        sinks: ["other"],
+      })
+      const { start, pay } = yield* makeExchange({
+        other: { kind: "webhook" },
+        monitors: [depositsTo("customers", [USDC, DAI]), second(USDC, DAI)],
+      })
+      const server = yield* start()
+      pay(ALICE, 100, { token: DAI })
+      yield* server.putMonitor(depositsTo("customers"))
+      yield* how === "edited" ? server.putMonitor(second(USDC)) : server.deleteMonitor("second")
+      assert.deepStrictEqual(yield* server.settled, {
+        setAside: ["customers 100 no_longer_selected", "second 100 no_longer_selected"],
+      })
+    }),
+)
+
 it.live("a rewind after a monitor's deletion keeps what was set aside, and names what was sent", () =>
   Effect.gen(function* () {
     const { start, pay, ledger } = yield* makeExchange()
