@@ -107,22 +107,15 @@ export const makePaymentJudge = Effect.gen(function* () {
     return { recipientLists, ledgers }
   }
 
-  const hasMoved: PaymentJudge["hasMoved"] = ({ recipient, recipientLists: from }, to) => {
-    if (recipient === null) return false
-    const historyIn = (ids: string) =>
-      ids.split(",").flatMap((id) => {
-        const list = catalog.lists.get(id)
-        return list.history(list.values.indexOf(recipient))
-      })
-    const removals = historyIn(from).flatMap((seq) => (seq < 0 ? -seq : []))
-    return historyIn(to).some((addition) => removals.some((removal) => addition > removal))
-  }
-
   const judge: PaymentJudge = {
     mayKeep: (recipient) => mayKeepLedger(around, recipient),
     siblings: () => catalog.siblingsOf(network),
     monitorOf,
-    hasMoved,
+    historyOf: (address, recipientLists) =>
+      recipientLists.split(",").flatMap((id) => {
+        const list = catalog.lists.get(id)
+        return list.history(list.values.indexOf(address))
+      }),
 
     askOthers: Effect.fnUntraced(function* (match, includesOwnNetwork = false) {
       const { doubt, monitor } = match

@@ -79,7 +79,10 @@ export const makeLayoutSteps = (scene: Scene, { server, chain, check }: Stage): 
       const deletion = Resources.use(({ deleteNetwork }) => deleteNetwork(id))
       // The dead letter of a retracted match cannot be replayed, and keeps its network from being deleted.
       const discard = DeadLetters.use(({ discardAll }) => discardAll({ network: id, kind: "match", ended: true }))
-      await server.insist(Effect.tapError(deletion, () => discard))
+      let refusals = 0
+      // The network must read the last blocks of its monitors, which a chain that stands still never confirms.
+      const goOn = Effect.sync(() => ++refusals > 30 && chain.mine(1, () => []))
+      await server.insist(Effect.tapError(deletion, () => Effect.andThen(goOn, discard)))
       server.stored = server.stored.filter((other) => other !== id)
     }
     finishHandover()

@@ -110,7 +110,8 @@ export const startWebhookLedger = Effect.fnUntraced(function* (scene: Scene) {
     const { items } = yield* letters.list({ network, first: 1000, after: null })
     const unsent = items.filter(({ node }) => node.replayable || node.warning !== undefined)
     for (const { node } of unsent) {
-      if (node.createdAt > restoredAt && (node.kind === "retracted" || isRunning(node.monitor))) continue
+      const isReplayedByItself = node.setAside === undefined && (node.kind === "retracted" || isRunning(node.monitor))
+      if (node.createdAt > restoredAt && isReplayedByItself) continue
       if (node.replayable) yield* letters.replay(node.id)
       else yield* letters.offerRetractions(network, SINK)
     }

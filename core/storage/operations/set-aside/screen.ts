@@ -31,8 +31,8 @@ export interface LedgerTerms {
   readonly mayKeep: (recipient: string) => boolean
   /** The other networks of the chain. */
   readonly siblings: () => ReadonlyArray<string>
-  /** Whether a payment's recipient has left the lists for which it was set aside, and has then joined one of these. */
-  readonly hasMoved: (payment: SetAsideRecord, recipientLists: string) => boolean
+  /** The entries that have added an address to these lists, and as negative numbers those that have removed it. */
+  readonly historyOf: (address: string, recipientLists: string) => ReadonlyArray<number>
   /** What is known of a monitor that has a ledger, or undefined for any other. */
   readonly monitorOf: (
     monitor: string,
@@ -146,6 +146,17 @@ const isLeftToOther = ({ match, ledgers }: Found, delivered: ReadonlyArray<Deliv
   return isDeliveredElsewhere === true || others.length > 0
 }
 
+/** Whether the recipient of a payment that another monitor has set aside may have moved between the lists of the two. */
+const mayHaveMoved = ({ recipient, recipientLists }: SetAsideRecord, found: Found, { historyOf }: LedgerTerms) =>
+  recipient !== null && historyOf(recipient, `${recipientLists},${found.recipientLists}`).some((seq) => seq < 0)
+
+/** Whether it has joined this monitor's lists after it left the other's. If not, this one may have listed it all along. */
+const hasMovedHere = ({ recipient, recipientLists }: SetAsideRecord, found: Found, { historyOf }: LedgerTerms) => {
+  if (recipient === null) return false
+  const here = historyOf(recipient, found.recipientLists)
+  return historyOf(recipient, recipientLists).some((seq) => seq < 0 && here.some((addition) => addition > -seq))
+}
+
 /** Rule 2. What no current definition selects is not credited again without an operator. */
 const verdictByRecord = (record: SetAsideRecord, doubt: PaymentDoubt | undefined): Verdict => {
   if (record.state === "discarded") return { outcome: "drop", record }
@@ -211,13 +222,14 @@ export function* screenPayments(
     // Without a doubt, another monitor has set it aside, and its recipient may have come here since.
     const { code = "list_change_unsure", isHit = true } = doubt ?? {}
     const others = records.get(paymentId) ?? []
-    const hasLeft = (other: SetAsideRecord) => ledgerTerms.hasMoved(other, recipientLists)
-    const isMoved = doubt?.isMoved === true || others.some(hasLeft)
+    const isMoved = doubt?.isMoved === true || others.some((other) => mayHaveMoved(other, found, ledgerTerms))
     const recordAs = (state: SetAsideRecord["state"]) => ({ code, state, isMoved })
     const hasOther = isLeftToOther(found, delivered.get(paymentId) ?? [], network)
     if (doubt?.isOfEndedDefinition && (hasOther || isSetAsideUnderNewId(found))) return DROP
     if (earlier !== undefined) return verdictByRecord(earlier, doubt)
-    const sent = others.filter((other) => other.state === "sent" && (doubt !== undefined || hasLeft(other)))
+    const sent = others.filter(
+      (other) => other.state === "sent" && (doubt !== undefined || hasMovedHere(other, found, ledgerTerms)),
+    )
     if (sent.some((other) => areRivals(other, { isMoved, recipientLists })))
       return { outcome: "drop", record: recordAs("discarded") }
     if (doubt !== undefined && code !== "no_longer_selected" && match.cursor.primary < setsAsideFrom)
