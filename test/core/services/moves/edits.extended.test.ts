@@ -3,6 +3,7 @@ import { Effect } from "effect"
 import { addressOf, transfer } from "../../../../server/devnet/simulated/transfer.ts"
 import { runAdvice } from "../../../support/advice.ts"
 import { waitForCheckpoint } from "../../../support/network.ts"
+import { openStorage } from "../../../support/runtime.ts"
 import { waitFor, waitUntil } from "../../../support/wait.ts"
 import { evm, makeService } from "./service.ts"
 
@@ -28,6 +29,11 @@ describe("a payment that a reorg mines again", () => {
     Effect.gen(function* () {
       const { watch, mineAgain, faults, ...service } = yield* credited
       const { runtime } = yield* watch(9)
+      // A payment that is mined before the network has found the head at the edit is set aside instead.
+      const stored = yield* openStorage(service.path)
+      yield* waitFor("the head is known", stored.endedDefinitions("net"), (all) =>
+        all.every(({ head }) => head !== null),
+      )
       mineAgain()
       yield* waitForCheckpoint(runtime, "net", 3)
       yield* watch(9)
