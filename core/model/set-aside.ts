@@ -6,7 +6,7 @@
  * pay a closed account, and ignoring it would lose his money. So it waits, with the code `former_recipient`.
  */
 
-/** Why a payment is set aside. Each code is also that of a fault. */
+/** The reason that an operator reads for each code. Each code is also that of a fault. */
 export const SET_ASIDE_REASONS = {
   former_recipient: "its recipient had been removed from the monitor's list",
   former_sender: "its sender had been removed from a list of the monitor, so it may be your own money",

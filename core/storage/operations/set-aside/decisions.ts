@@ -58,6 +58,7 @@ export const decisionSql = {
 
 const seqsOf = (letters: ReadonlyArray<Recipient>) => letters.map(({ seq }) => seq)
 
+/** Whether an action of this or another process would get a match of the monitor. */
 function* hasAction({ actions, waitingActions, others }: Decision, monitor: string): Queries<boolean> {
   if (actions === undefined || actions.has(monitor) || waitingActions?.has(monitor)) return true
   return others !== undefined && (yield* others.refresh()).recipientsOf(matchType(monitor)).length > 0
@@ -116,6 +117,7 @@ function* retract(
   return rows
 }
 
+/** Discards a payment for the other side of a move, so that two ledgers cannot both be sent it. */
 function* discardRivals(sent: SetAsideRecord, records: ReadonlyArray<SetAsideRecord>, now: number): Queries<void> {
   for (const other of records) {
     if (other.monitor === sent.monitor || other.state !== "waiting" || !areRivals(sent, other)) continue
@@ -124,6 +126,7 @@ function* discardRivals(sent: SetAsideRecord, records: ReadonlyArray<SetAsideRec
   }
 }
 
+/** Sends or discards the payment of a dead letter, and remembers that for whenever it is found again. */
 export function* decidePayment(network: NetworkRow, decision: Decision, now: number): Writes<Decided> {
   const { seq, state } = decision
   const result = (outcome: Decided["outcome"], rows: Decided["rows"] = []): Decided => ({

@@ -20,7 +20,7 @@ export interface SetAsideOperations {
   readonly setAsideAmong: (seqs: ReadonlyArray<number>) => Read<ReadonlyArray<number>>
   /** @internal Sends or discards a payment that is set aside. */
   readonly decidePayment: (owner: Owner, decision: Decision) => Write<Decided>
-  /** @internal */
+  /** @internal A page of the payments that wait for the confirmations of one sink or action, oldest first. */
   readonly unconfirmedPayments: (network: string, page: UnconfirmedPage) => Read<ReadonlyArray<UnconfirmedPayment>>
   /** @internal Sets payments aside for the ledgers that still wait for them. */
   readonly setAsideUnconfirmed: (

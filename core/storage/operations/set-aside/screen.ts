@@ -2,9 +2,10 @@
  * Decides, in the commit of matches, which payments are set aside. Live batches, late batches and backfills all pass here,
  * so none of them can send such a payment. The first rule that fits applies:
  *
- * 1. Only an ended definition has found it, and a current monitor has delivered it, or has set it aside after a rename. It is dropped.
+ * 1. Only the former definition of an edited or deleted monitor has found it. It is dropped if a current monitor has
+ *    delivered it, or if the same monitor has set it aside under a new id.
  * 2. The monitor has set it aside before, perhaps under a former id. It is sent, dropped or set aside again, as decided.
- * 3. It is in doubt because of a move, and the other side has sent it. It is discarded.
+ * 3. Its recipient has moved between two lists, and an operator has sent it for the other one. It is discarded.
  * 4. It has no doubt, and no other monitor has set it aside. It is an ordinary match.
  * 5. Its block was read before the upgrade, so it may have been settled by hand. It is treated as it was then.
  * 6. Another monitor gives it to a ledger, and its block is not in doubt. It is left to that monitor.
@@ -77,6 +78,7 @@ type Side = Pick<SetAsideRecord, "isMoved" | "recipientLists">
 export const areRivals = (a: Side, b: Side): boolean =>
   (a.isMoved || b.isMoved) && new Set(a.recipientLists.split(",")).isDisjointFrom(new Set(b.recipientLists.split(",")))
 
+/** The emissions that are payments of a monitor with a ledger, each with the ledgers that would get it. */
 const paymentsAmong = (emissions: ReadonlyArray<Emission>, { mayKeep, monitorOf }: LedgerTerms): Array<Found> => {
   const monitors = new Map<string, ReturnType<typeof monitorOf>>()
   return emissions.flatMap((emission) => {
@@ -140,7 +142,8 @@ const isLeftToOther = ({ match, ledgers }: Found, delivered: ReadonlyArray<Deliv
   )
   // The other side of a move may have credited it before the move.
   if (code === "list_change_unsure") return isAcrossNetworks === true && others.some((one) => one.network !== network)
-  // A monitor that records all transfers says nothing about whether this one is a deposit. Nor does a decision for other ledgers.
+  // Here only a delivery to the same ledgers counts. Another monitor may record all transfers, including the user's own,
+  // and an operator's decision for other ledgers does not settle what these are owed.
   if (code === "former_sender" || code === undefined)
     return others.some((one) => ledgers.every((ledger) => ledger === FEED_LEDGER || one.ledgers.includes(ledger)))
   return isDeliveredElsewhere === true || others.length > 0
@@ -150,7 +153,10 @@ const isLeftToOther = ({ match, ledgers }: Found, delivered: ReadonlyArray<Deliv
 const mayHaveMoved = ({ recipient, recipientLists }: SetAsideRecord, found: Found, { historyOf }: LedgerTerms) =>
   recipient !== null && historyOf(recipient, `${recipientLists},${found.recipientLists}`).some((seq) => seq < 0)
 
-/** Whether it has joined this monitor's lists after it left the other's. If not, this one may have listed it all along. */
+/**
+ * Whether the recipient of a payment that another monitor has set aside has left that monitor's lists, and has then joined
+ * this one's. If not, this monitor may have listed it all along, and is owed the payment too.
+ */
 const hasMovedHere = ({ recipient, recipientLists }: SetAsideRecord, found: Found, { historyOf }: LedgerTerms) => {
   if (recipient === null) return false
   const here = historyOf(recipient, found.recipientLists)
@@ -199,23 +205,24 @@ export function* screenPayments(
     delivered.getOrInsert(paymentId, []).push({ id: match.id, network, ledgers: sinks })
   }
 
-  /** The records of other monitors with the same lists of recipients, which exist or not. A rename makes such a pair. */
-  const namesakesOf = ({ match, paymentId, recipientLists }: Found, exist: boolean) =>
+  /** A payment's records of other monitors that have the same lists of recipients, as the two ids of a rename do. */
+  const recordsWithSameLists = ({ match, paymentId, recipientLists }: Found, monitors: "current" | "deleted") =>
     (records.get(paymentId) ?? []).filter(
       (other) =>
         other.monitor !== match.monitor &&
         other.network === network &&
         other.recipientLists === recipientLists &&
-        (terms.monitorOf(other.monitor) !== undefined) === exist,
+        (terms.monitorOf(other.monitor) === undefined ? "deleted" : "current") === monitors,
     )
 
   /** Whether a payment's monitor is gone, and one with its lists and all its ledgers has set the payment aside. */
   const isSetAsideUnderNewId = (found: Found) =>
     terms.monitorOf(found.match.monitor) === undefined &&
-    namesakesOf(found, true).some(({ monitor }) =>
+    recordsWithSameLists(found, "current").some(({ monitor }) =>
       new Set(found.ledgers).isSubsetOf(new Set(terms.monitorOf(monitor)!.ledgers)),
     )
 
+  /** Applies the rules other than 4 to one payment. `earlier` is the record that rule 2 goes by. */
   function* verdictOf(found: Found, earlier: SetAsideRecord | undefined, ledgerTerms: LedgerTerms): Queries<Verdict> {
     const { match, paymentId, recipientLists } = found
     const { doubt } = match
@@ -245,7 +252,8 @@ export function* screenPayments(
   for (const found of doubtful) {
     const { emission, match, paymentId, recipientLists } = found
     const { id: matchId, monitor, cursor, payload } = match
-    const earlier = records.get(paymentId)?.find((one) => one.monitor === monitor) ?? namesakesOf(found, false)[0]
+    const own = records.get(paymentId)?.find((one) => one.monitor === monitor)
+    const earlier = own ?? recordsWithSameLists(found, "deleted")[0]
     const verdict = yield* verdictOf(found, earlier, terms)
     if (verdict.outcome !== "pass") replaced.set(emission, withoutLedgers(found, verdict))
     if (verdict.record === undefined) continue
