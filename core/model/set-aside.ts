@@ -25,12 +25,14 @@ export interface PaymentDoubt {
   readonly code: SetAsideCode
   /** Whether it would be a match if nothing were set aside. Chats and other sinks that are no ledgers then get it. */
   readonly isHit: boolean
-  /** The ids of the monitor's lists of recipients, joined by commas. */
-  readonly recipientLists: string
+  /** The ids of the monitor's lists of recipients, sorted. */
+  readonly recipientLists: ReadonlyArray<string>
   /** Set if its recipient has moved to or from this monitor's list, so that the other list may claim the payment too. */
   readonly isMoved?: boolean
   /** Set if its recipient is also known to a list on another network of the chain. */
   readonly isAcrossNetworks?: boolean
+  /** Set if its recipient has come from a list that no running monitor uses any more, and which may have credited it. */
+  readonly isFromFormerList?: true
   /** Set if only a definition that has ended selects it. */
   readonly isOfEndedDefinition?: true
   /** Set if a monitor whose match may not be stored, such as one of another network, gives it to a ledger. */

@@ -18,6 +18,10 @@ export const paymentLedgersOf = (around: Definitions, { stored, active }: Monito
   return ledgers.length === 0 ? [FEED_LEDGER] : ledgers
 }
 
+/** The ids of the lists that hold the recipients of a monitor's payments. */
+export const recipientListsOf = ({ active }: MonitorEntry): ReadonlyArray<string> =>
+  Result.getOrUndefined(active)?.compiled.lists?.recipientLists ?? []
+
 /** Whether a payment monitor has a ledger. Without a gate, the feed is its ledger if no sink is. */
 export const keepsLedger = (around: Definitions, monitor: MonitorDefinition): boolean =>
   monitor.gate == null || ledgersOf(around, monitor).length > 0

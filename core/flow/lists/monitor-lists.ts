@@ -25,7 +25,7 @@ const minedBlockAt = (primary: number, timeline: Timeline, mustDecide: boolean):
 }
 
 /** A value of an event for which a list might also give the other answer. */
-interface DoubtedValue extends Pick<PaymentDoubt, "code" | "isMoved" | "isAcrossNetworks"> {
+interface DoubtedValue extends Pick<PaymentDoubt, "code" | "isMoved" | "isAcrossNetworks" | "isFromFormerList"> {
   /** The list, the value's index in it, and its role. */
   readonly key: string
 }
@@ -54,6 +54,8 @@ export class MonitorLists implements ListScope {
   readonly parties = new Map<string, Parties>()
   /** Whether the source also finds the events of former members, so that their payments can be set aside. */
   findsFormer: boolean
+  /** For a backfill: the lists of recipients on the chain that only disabled monitors or ended definitions have. */
+  formerLists: ReadonlyArray<string> = []
   /** Set for a payment monitor. */
   #payments: Payments | null = null
   /** The values of the event that is being matched that are in doubt. */
@@ -100,10 +102,14 @@ export class MonitorLists implements ListScope {
     return this.#payments !== null
   }
 
-  /** Finds a text in the other lists of recipients on the monitor's chain. */
-  #rivalsOf({ list: id, encode }: ListUse, text: string): ReadonlyArray<Rival> {
+  /** Finds a text in the other lists of recipients, by default those of the running monitors on the chain. */
+  #rivalsOf(
+    { list: id, encode }: ListUse,
+    text: string,
+    among: Iterable<readonly [list: string, isOfSibling: boolean]> = this.#lists.recipientsOn(this.#payments!.network),
+  ): ReadonlyArray<Rival> {
     const found: Array<Rival> = []
-    for (const [other, isOfSibling] of this.#lists.recipientsOn(this.#payments!.network)) {
+    for (const [other, isOfSibling] of among) {
       if (other === id) continue
       const list = this.#lists.get(other)
       someValue(list, text, encode, (index) => {
@@ -128,12 +134,22 @@ export class MonitorLists implements ListScope {
     const mined = parties !== undefined && minedBlockAt(primary, timeline, true)
     const rivals = mined && parties === "recipients" ? this.#rivalsOf(use, text) : []
     const counts = mined ? mined.counts(list, index, rivals) === YES : list.isMemberAt(index, primary, timeline)
+    const key = () => `${use.list} ${index} ${parties}`
+    if (counts && mined && parties === "recipients" && this.formerLists.length > 0) {
+      const former = this.#rivalsOf(
+        use,
+        text,
+        this.formerLists.map((id) => [id, false]),
+      )
+      if (mined.counts(list, index, former) !== YES)
+        return this.#doubt(false, { key: key(), code: "list_change_unsure", isMoved: true, isFromFormerList: true })
+    }
     const removals = list.rememberedRemovals(index)
     const { heads } = timeline
     if (heads === undefined || !this.#payments!.setsAside || removals.length + rivals.length === 0) return counts
     const doubt = (code: SetAsideCode, isMoved = false) =>
       this.#doubt(counts, {
-        key: `${use.list} ${index} ${parties}`,
+        key: key(),
         code,
         isMoved,
         isAcrossNetworks: rivals.some(({ isOfSibling }) => isOfSibling),
@@ -186,10 +202,8 @@ export class MonitorLists implements ListScope {
   }
 
   /** The ids of the monitor's lists of recipients, as `PaymentDoubt` has them. */
-  get recipientLists(): string {
-    return Array.from(this.parties.keys().filter((list) => this.parties.get(list) === "recipients"))
-      .toSorted()
-      .join()
+  get recipientLists(): ReadonlyArray<string> {
+    return Array.from(this.parties.keys().filter((list) => this.parties.get(list) === "recipients")).toSorted()
   }
 
   /** Whether a token or another value that is no party has left one of the lists since a primary was read. */

@@ -1,13 +1,13 @@
 /* What a change that ends a monitor's definition must do, so that no payment falls between the old and the new one. */
 import type { Catalog, MonitorEntry } from "../../definitions/catalog/catalog.ts"
-import { paymentLedgersOf } from "../../definitions/warnings/ledgers.ts"
+import { paymentLedgersOf, recipientListsOf } from "../../definitions/warnings/ledgers.ts"
 import type { EndingDefinition } from "../../storage/operations/set-aside/ended-definitions.ts"
 import type { ResourceChanges } from "../../storage/stored.ts"
 import type { EngineParts } from "./apply.ts"
 
 /**
- * The running definitions of payment monitors that a change edits or deletes. A move to another network reports the blocks
- * that it skips by itself. Call it before the change reaches the catalog.
+ * The definitions of payment monitors that a change deletes, or edits while they run. A move to another network reports the
+ * blocks that it skips by itself. Call it before the change reaches the catalog.
  */
 export const definitionsEndedBy = (
   parts: EngineParts,
@@ -16,12 +16,15 @@ export const definitionsEndedBy = (
   const { monitors } = parts.catalog
   const edited = putMonitors.flatMap(({ definition: { id, network }, matchRevision }) => {
     const before = monitors.get(id)?.stored
-    return before?.definition.network === network && before.matchRevision !== matchRevision ? id : []
+    const runsHere = before?.definition.enabled === true && before.definition.network === network
+    return runsHere && before.matchRevision !== matchRevision ? id : []
   })
   return [...edited, ...deleteMonitors].flatMap((id) => {
     const entry = monitors.get(id)
-    const ledgers = entry?.stored.definition.enabled ? paymentLedgersOf(parts, entry) : []
-    return ledgers.length === 0 ? [] : { definition: entry!.stored.definition, ledgers }
+    if (entry === undefined) return []
+    const { definition, matchRevision: revision } = entry.stored
+    const ledgers = paymentLedgersOf(parts, entry)
+    return ledgers.length === 0 ? [] : { definition, revision, ledgers, recipientLists: recipientListsOf(entry) }
   })
 }
 

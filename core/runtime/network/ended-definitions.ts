@@ -2,8 +2,8 @@
  * Sets aside the payments that were mined, but unread, when their monitor was edited or deleted.
  *
  * An edit applies at once, because it may be the emergency stop for an exploited token. So the former definition is kept,
- * and reads the blocks up to the chain's head at the change, each after the network itself has read it. The commit leaves out
- * what a current monitor has delivered, and sets the rest aside.
+ * and reads the blocks up to the chain's head at the change, each after the networks of the chain have read it. The
+ * commit leaves out what a current monitor has delivered, and sets the rest aside.
  *
  * For example, a network has read up to block 88 while the head is 100, and Alice has paid DAI in block 95. DAI leaves the
  * monitor. Once the network has read block 95, the former definition finds her payment, and it becomes a dead letter.
@@ -28,19 +28,19 @@ import type { SourceBatch } from "../../plugin/contract/source.ts"
 import { Plugins } from "../../plugin/registry.ts"
 import { makeTrouble } from "../../plugin/trouble.ts"
 import { HEAD_WAIT_MS } from "../../storage/operations/lists.ts"
-import type { EndedDefinition } from "../../storage/operations/set-aside/ended-definitions.ts"
+import { ENDED_STEP, type EndedDefinition } from "../../storage/operations/set-aside/ended-definitions.ts"
 import { askHead, timeOfBlock, wasMinedBefore } from "./head-at-change.ts"
 import { lastWhole } from "./lag/reports.ts"
 import type { RunningSource } from "./network-condition.ts"
 import { eventAnchorsOf, readPastBlocks } from "./past-blocks/read.ts"
 import { SupervisedNetwork } from "./supervised-network.ts"
 
-/** Primaries that are read before the progress is stored. */
-const STEP = 1000
-
 /** Reads fail while the chain reorganises, so only this many failures in a row are reported. */
 const SILENT_FAILURES = 3
 const MAX_BACKOFF_MS = 10_000
+
+/** How often the progress of the chain's other networks is read while a definition waits for them. */
+const SIBLING_POLL = "1 second"
 
 /** Reads committed blocks with an ended definition, and commits its payments with a doubt. */
 const readBlocks = Effect.fnUntraced(function* (running: RunningSource, ended: EndedDefinition, range: PrimaryRange) {
@@ -50,7 +50,7 @@ const readBlocks = Effect.fnUntraced(function* (running: RunningSource, ended: E
   const plugin = pluginOfNetwork(yield* Plugins, catalog.networks.get(network)!.definition)
   if (plugin?.resumable === false) return
   const lists = new MonitorLists(catalog.lists, network)
-  const active = plugin && compileMonitor(plugin, ended.definition, lists)
+  const active = plugin && compileMonitor(plugin, ended.definition, lists, ended.revision)
   if (active === undefined || Result.isFailure(active))
     return yield* new SourceUnavailable({ reason: active ? problemsText(active.failure) : "its plugin is not loaded" })
   const monitors = new Map([[id, active.success.compiled]])
@@ -60,7 +60,7 @@ const readBlocks = Effect.fnUntraced(function* (running: RunningSource, ended: E
   const doubt: PaymentDoubt = {
     code: "no_longer_selected",
     isHit: false,
-    recipientLists: lists.recipientLists,
+    recipientLists: ended.recipientLists,
     isOfEndedDefinition: true,
   }
 
@@ -81,19 +81,37 @@ const readBlocks = Effect.fnUntraced(function* (running: RunningSource, ended: E
   yield* readPastBlocks(running, range, interests, take)
 })
 
-/** Takes an ended definition as far as the network has read. Returns whether it has more to do at once. */
-const advance = Effect.fnUntraced(function* (running: RunningSource, ended: EndedDefinition & { head: number }) {
+/** The last primary that all other networks of the chain with payment monitors have read, apart from paused ones. */
+const readBySiblings = Effect.gen(function* () {
+  const { network, storage } = yield* OwnedNetwork
+  const { catalog } = yield* SupervisedNetwork
+  let last = Infinity
+  for (const id of catalog.siblingsOf(network)) {
+    if (!catalog.totals.get(id)?.payments.size) continue
+    const progress = yield* storage.pipeline(id)
+    if (progress?.paused !== true) last = Math.min(last, progress?.committed ? lastWhole(progress.committed) : -1)
+  }
+  return last
+})
+
+/** Takes an ended definition one step further, up to the primary `committed`. Returns whether it has done anything. */
+const advance = Effect.fnUntraced(function* (
+  running: RunningSource,
+  ended: EndedDefinition & { head: number },
+  committed: number,
+) {
   const { owner, storage } = yield* OwnedNetwork
   const { number, next, head, changedAt } = ended
-  const committed = lastWhole(running.pipeline.committed()!)
   if (next > committed) return false
+  const endOfStep = next + ENDED_STEP - 1
   if (next <= head) {
-    const to = Math.min(head, committed, next + STEP - 1)
+    const to = Math.min(head, committed, endOfStep)
     yield* readBlocks(running, ended, { from: next, to })
     yield* storage.advanceEndedDefinition(owner, { number, next: to + 1, head })
   } else if (wasMinedBefore(yield* timeOfBlock(running, next, committed), changedAt)) {
-    // The node was behind when it told its head.
-    yield* storage.advanceEndedDefinition(owner, { number, next, head: Math.max(committed, running.reports.head) })
+    // The node was behind when it told its head, or the monitor was disabled long before its deletion.
+    const later = Math.min(endOfStep, Math.max(committed, running.reports.head))
+    yield* storage.advanceEndedDefinition(owner, { number, next, head: later })
   } else yield* storage.advanceEndedDefinition(owner, { number, next: head + 2, head })
   return true
 })
@@ -122,11 +140,13 @@ export const makeEndedReader = Effect.fnUntraced(function* (running: RunningSour
     const all = yield* withHeads
     if (all.length === 0) return { waitsFor: Effect.never, problems: [] }
     yield* running.pipeline.allCommitted
+    const readHere = lastWhole(running.pipeline.committed()!)
+    const readByAll = Math.min(readHere, yield* readBySiblings)
     let hasMore = false
     const problems: Array<string> = []
     for (const ended of all) {
       const advanced = yield* Effect.catchTag(
-        advance(running, ended),
+        advance(running, ended, readByAll),
         ["SourceUnavailable", "SourceRefused"],
         (error) => {
           const blocks = `the blocks ${ended.next} to ${ended.head}`
@@ -138,7 +158,8 @@ export const makeEndedReader = Effect.fnUntraced(function* (running: RunningSour
       )
       hasMore ||= advanced
     }
-    return { waitsFor: hasMore ? Effect.yieldNow : emitted.await, problems }
+    const nextBlocks = readByAll < readHere ? Effect.sleep(SIBLING_POLL) : emitted.await
+    return { waitsFor: hasMore ? Effect.yieldNow : nextBlocks, problems }
   })
 
   const run = Effect.gen(function* () {

@@ -3,12 +3,12 @@
  * needs no node, and also works for the monitors of other networks. The source judges the selector with the hooks that it
  * has for tests of monitors. A monitor that cannot be judged does not select the payment, which is then set aside.
  */
-import { Effect, Predicate, Result } from "effect"
+import { Effect, Equal, Predicate, Result } from "effect"
 import { oncePerObject } from "../../base/shared-values.ts"
 import type { MonitorEntry } from "../../definitions/catalog/monitor-table.ts"
 import { decodedConfigOf, pluginOfNetwork } from "../../definitions/catalog/network-plugin.ts"
 import { readSelector } from "../../definitions/compile/monitor.ts"
-import { paymentLedgersOf } from "../../definitions/warnings/ledgers.ts"
+import { paymentLedgersOf, recipientListsOf } from "../../definitions/warnings/ledgers.ts"
 import { mayKeepLedger } from "../../definitions/warnings/warnings.ts"
 import type { Timeline } from "../../flow/lists/list.ts"
 import { OwnedNetwork } from "../../flow/ownership/owned-network.ts"
@@ -18,6 +18,7 @@ import type { PaymentJudge } from "../../flow/pipeline/monitors.ts"
 import { readFields } from "../../history/tests/fields.ts"
 import { isAfter } from "../../model/cursor.ts"
 import type { FieldType } from "../../model/fields.ts"
+import type { MonitorDefinition } from "../../model/resource.ts"
 import { FEED_LEDGER } from "../../model/set-aside.ts"
 import type { Match } from "../../model/sink-event.ts"
 import { guardTestEvents } from "../../plugin/guard/test-events.ts"
@@ -36,6 +37,10 @@ const withKnownFields = (type: FieldType, json: unknown): unknown => {
   return Object.fromEntries(known.map(([name, field]) => [name, withKnownFields(field, json[name])]))
 }
 
+/** The factories that a monitor's selector names, by the key that holds each. */
+const factoriesOf = ({ selector }: MonitorDefinition) =>
+  Object.entries(selector).filter(([, value]) => Predicate.hasProperty(value, "factory"))
+
 export const makePaymentJudge = Effect.gen(function* () {
   const around = yield* SupervisedNetwork
   const { catalog } = around
@@ -48,6 +53,14 @@ export const makePaymentJudge = Effect.gen(function* () {
     const shape = plugin && Result.getOrUndefined(readSelector(plugin, definition.selector))?.shape
     const config = plugin && Result.getOrUndefined(decodedConfigOf(plugin, source))
     return plugin && shape && { shape, config, hooks: guardTestEvents(plugin) }
+  })
+
+  /** The definition that has found a payment, if it is still known. */
+  const finderOf = Effect.fnUntraced(function* ({ monitor, revision }: Payment) {
+    const current = catalog.monitors.get(monitor)?.stored
+    if (current?.matchRevision === (revision ?? current?.matchRevision)) return current?.definition
+    const ended = yield* storage.allEndedDefinitions(network)
+    return ended.find((one) => one.definition.id === monitor && one.revision === revision)?.definition
   })
 
   const selects = Effect.fnUntraced(
@@ -63,8 +76,12 @@ export const makePaymentJudge = Effect.gen(function* () {
       const tested = { written, interest: interestOf(entry.active.success), config, ...place }
       const defaults = yield* hooks.defaults(tested)
       if ("problems" in defaults || (defaults.fields["kind"] ?? event["kind"]) !== event["kind"]) return false
-      // The hooks take any contract for one of a factory's, so they can only judge the definition that has found it.
-      if (defaults.fields["factory"] !== undefined && entry.stored.matchRevision !== payment.revision) return false
+      // The hooks take any contract for one of a factory's, so that holds only if the same factory has led to the payment.
+      if (defaults.fields["factory"] !== undefined) {
+        const finder = yield* finderOf(payment)
+        if (finder === undefined || !Equal.equals(factoriesOf(finder), factoriesOf(entry.stored.definition)))
+          return false
+      }
       const fields = yield* Effect.fromResult(readFields(shape, written, [defaults.fields]))
       if (yield* hooks.miss(fields, tested)) return false
       const isHit = () => passes(compiled, fields, payment, timeline)
@@ -103,8 +120,7 @@ export const makePaymentJudge = Effect.gen(function* () {
     const entry = ownOf(monitor)
     const ledgers = entry === undefined ? [] : paymentLedgersOf(around, entry)
     if (entry === undefined || ledgers.length === 0) return undefined
-    const recipientLists = Result.getOrUndefined(entry.active)?.compiled.lists?.recipientLists ?? ""
-    return { recipientLists, ledgers }
+    return { recipientLists: recipientListsOf(entry), ledgers }
   }
 
   const judge: PaymentJudge = {
@@ -112,7 +128,7 @@ export const makePaymentJudge = Effect.gen(function* () {
     siblings: () => catalog.siblingsOf(network),
     monitorOf,
     historyOf: (address, recipientLists) =>
-      recipientLists.split(",").flatMap((id) => {
+      recipientLists.flatMap((id) => {
         const list = catalog.lists.get(id)
         return list.history(list.values.indexOf(address))
       }),

@@ -1,5 +1,5 @@
 /* Sends the payments that are set aside. An operator must name them, because some must never be credited. */
-import { Effect } from "effect"
+import { Effect, Equal } from "effect"
 import type { Catalog } from "../../definitions/catalog/catalog.ts"
 import { Conflict } from "../../definitions/error.ts"
 import type { NetworkFault } from "../../flow/ownership/owned-network.ts"
@@ -23,7 +23,7 @@ export const sendPayment = Effect.fnUntraced(function* (decide: Decide, seq: num
 /** Whether an address has left a list of recipients, and is in one again. It may have a new owner. */
 const isListedAgain = ({ lists }: Catalog, { network, recipientLists, recipient }: SetAsidePayment): boolean => {
   const address = recipient!
-  const all = [...lists.recipientsOn(network).keys(), ...recipientLists.split(",")].map((id) => lists.get(id))
+  const all = [...lists.recipientsOn(network).keys(), ...recipientLists].map((id) => lists.get(id))
   const hasLeft = all.some((list) => list.history(list.values.indexOf(address)).some((seq) => seq < 0))
   return hasLeft && all.some((list) => list.has(address))
 }
@@ -41,7 +41,11 @@ export const sendNamedPayments = Effect.fnUntraced(function* (
   const waiting = (yield* storage.setAsidePayments({ ...named, monitor })).filter(({ letterSeq }) => letterSeq !== null)
   const byPayment = Map.groupBy(waiting, ({ paymentId }) => paymentId)
   const refusalOf = (payment: SetAsidePayment): string | null => {
-    if (byPayment.get(payment.paymentId)!.some(({ recipientLists }) => recipientLists !== payment.recipientLists))
+    if (
+      byPayment
+        .get(payment.paymentId)!
+        .some(({ recipientLists }) => !Equal.equals(recipientLists, payment.recipientLists))
+    )
       return `payment ${payment.paymentId} is set aside for several monitors; name the monitor or the dead letter that should get it`
     if (named.paymentId !== undefined) return null
     if (payment.code === "former_sender")

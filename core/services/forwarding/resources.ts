@@ -1,4 +1,6 @@
 import { Context, Effect, Stream } from "effect"
+import { Storage } from "../../storage/storage.ts"
+import { unreadByFormer } from "../resources/backfills.ts"
 import { makeWatchChanges } from "../resources/changes.ts"
 import { Engine } from "../../runtime/engine/engine.ts"
 import { makeListCommands } from "../resources/lists.ts"
@@ -29,6 +31,7 @@ export const forwardResources = Effect.gen(function* () {
   const forwarder = yield* Forwarder
   const owners = yield* Owners
   const status = yield* Status
+  const storage = yield* Storage
 
   const apply = forwarder.serve(
     operations.applyChanges,
@@ -134,10 +137,15 @@ export const forwardResources = Effect.gen(function* () {
         }),
       ),
     dismissSkippedBlocks: (id, { from, to }) =>
-      Effect.andThen(engine.sync, () => {
-        const network = engine.catalog.monitors.get(id)?.stored.definition.network
-        return network === undefined ? local.dismissSkippedBlocks(id, { from, to }) : dismiss(network, { id, from, to })
-      }),
+      Effect.flatMap(
+        Effect.andThen(engine.sync, () => unreadByFormer(engine.catalog, storage, id)),
+        ([ended]) => {
+          const network = (ended ?? engine.catalog.monitors.get(id)?.stored)?.definition.network
+          return network === undefined
+            ? local.dismissSkippedBlocks(id, { from, to })
+            : dismiss(network, { id, from, to })
+        },
+      ),
     pauseNetwork: (id) => pause(id, null),
     resumeNetwork: (id, options) => resume(id, { endJournalGap: options?.endJournalGap === true }),
     rewindNetwork: (id, to, options) => rewind(id, { ...options, to }),

@@ -1,6 +1,6 @@
 import { Clock, Effect, Result, Struct } from "effect"
 import { formatTime } from "../../base/format.ts"
-import type { MonitorEntry } from "../../definitions/catalog/catalog.ts"
+import type { Catalog, MonitorEntry } from "../../definitions/catalog/catalog.ts"
 import { trackedOf } from "../../definitions/catalog/monitor-table.ts"
 import { Conflict, NotFound, Refused } from "../../definitions/error.ts"
 import { ledgerFlawsOf, routedNow } from "../../definitions/warnings/unsafe-ledgers.ts"
@@ -12,6 +12,7 @@ import type { NotOwner, StorageError } from "../../storage/error.ts"
 import { OUTBOX_SINK } from "../../storage/events.ts"
 import { generationsOf, restoredAt } from "../../storage/generation.ts"
 import type { BackfillRequest } from "../../storage/operations/rereads.ts"
+import { hasUnreadBlocks } from "../../storage/operations/set-aside/ended-definitions.ts"
 import { type Backfill, Storage } from "../../storage/storage.ts"
 import { Engine } from "../../runtime/engine/engine.ts"
 import { blocksOfPeriod } from "./periods.ts"
@@ -65,14 +66,20 @@ export interface BackfillCommands {
   /** Stops a running backfill. The matches that it has stored are still delivered. */
   readonly cancelBackfill: (id: string) => Effect.Effect<RereadView, Conflict | NotFound | StorageError>
   /**
-   * Gives up the payments that a monitor missed while it was disabled, in place of their backfill. It ends each fault
-   * `disabled_unread` whose blocks are all among these, and returns whether there was one.
+   * Gives up the payments that a monitor missed while it was disabled, or that its former definition cannot read. It ends
+   * each fault `disabled_unread` or `edit_unread` whose blocks are all among these, and returns whether there was one.
    */
   readonly dismissSkippedBlocks: (
     id: string,
     blocks: PrimaryRange,
   ) => Effect.Effect<boolean, Conflict | NotFound | NotOwner | StorageError>
 }
+
+/** The former definitions of a monitor, which may be deleted, that have blocks left to read. */
+export const unreadByFormer = (catalog: Catalog, storage: Storage["Service"], id: string) =>
+  Effect.map(Effect.forEach([...catalog.networks.keys()], storage.endedDefinitions), (all) =>
+    all.flat().filter((ended) => ended.definition.id === id && hasUnreadBlocks(ended)),
+  )
 
 /**
  * What a running backfill waits for. It must know where live matches begin, so it waits until its monitor takes effect.
@@ -246,8 +253,17 @@ export const makeBackfillCommands = Effect.gen(function* () {
     id: string,
     blocks: PrimaryRange,
   ) {
-    const { network } = (yield* known(id)).stored.definition
+    const ended = yield* unreadByFormer(catalog, storage, id)
+    const { network } = ended[0]?.definition ?? (yield* known(id)).stored.definition
     const { owner } = yield* (yield* engine.claimed(network)).ownership
+    const givenUp = ended.filter(
+      (one) => one.definition.network === network && contains(blocks, { from: one.next, to: one.head ?? Infinity }),
+    )
+    for (const { number, next, head } of givenUp) {
+      yield* storage.advanceEndedDefinition(owner, { number, next: head! + 2, head })
+      yield* Effect.logInfo(`the former definition of monitor ${id} gives up the blocks ${next} to ${head} on request`)
+    }
+    if (catalog.monitors.get(id)?.stored.definition.network !== network) return givenUp.length > 0
     const tracked = trackedOf(yield* known(id))
     if (tracked === undefined)
       return yield* new Conflict({ reason: `monitor "${id}" does not compile; correct it first` })
@@ -258,7 +274,7 @@ export const makeBackfillCommands = Effect.gen(function* () {
     yield* storage.putSkipped(owner, [skippedOfMonitor(tracked)])
     for (const { from, to } of named)
       yield* Effect.logInfo(`monitor ${id} gives up the skipped blocks ${from} to ${to} on request`)
-    return named.length > 0
+    return givenUp.length + named.length > 0
   })
 
   return {

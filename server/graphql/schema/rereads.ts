@@ -200,8 +200,8 @@ mutation("dismissSkippedBlocks", {
   scope: "admin",
   type: "Boolean",
   description:
-    "Gives up the payments that a monitor missed while it was disabled, in place of their backfill. It ends each fault " +
-    "`disabled_unread` whose blocks are all from `from` to `to`, and returns whether there was one.",
+    "Gives up the payments that a monitor missed while it was disabled, or that its former definition cannot read. It ends " +
+    "each fault `disabled_unread` or `edit_unread` whose blocks are all from `from` to `to`, and returns whether there was one.",
   args: {
     id: arg.id({ description: "The monitor's id." }),
     from: arg({ type: "BigInt", description: "The first block that the fault names." }),

@@ -20,7 +20,7 @@ import { countActivity } from "../monitor-activity.ts"
 import { type Recipient, recipientsOf } from "../recipients.ts"
 import { endMatches } from "../rollback.ts"
 import { addEvents } from "../unconfirmed.ts"
-import { endLettersOf, type SetAsideRecord, putSetAsideRecord, readSetAsideRecords } from "./payments.ts"
+import { endLettersOf, type SetAsideRecord, putSetAsideRecord, readSetAsideRecords, setAsideSql } from "./payments.ts"
 import { areRivals } from "./screen.ts"
 
 /** Sends or discards the payment of a dead letter. */
@@ -49,8 +49,6 @@ type StoredMatch = RowOf<typeof MATCH>
 export const decisionSql = {
   matchOfSetAside: sql`SELECT ${MATCH} FROM deliveries d ${MATCH_OF}
     WHERE d.seq = $1 AND ${unindexed("d.network")} = $2 AND d.state = 'dead' AND m.ended = 0 AND ${isSetAsideSql("d.reason")}`,
-  // The owners of two networks may decide about the sides of one move at the same moment.
-  lockPayment: sql`UPDATE set_aside_payments SET state = state WHERE payment_id = $1`,
   eventOfMatch: sql`SELECT 1 FROM blockwatcher_events WHERE match_id = $1 AND life = $2 LIMIT 1`,
   publishMatch: sql`UPDATE matches SET position = $2, late = ${String(LATENESS.late)} WHERE pk = $1`,
   waitAgain: sql`UPDATE deliveries SET state = 'unconfirmed', reason = NULL, ${NOT_DEAD} WHERE seq ${anyOf("$1")}`,
@@ -138,7 +136,7 @@ export function* decidePayment(network: NetworkRow, decision: Decision, now: num
   if (stored === undefined) return result("gone")
   const { pk, id: matchId, monitor, cursor } = stored
   const paymentId = paymentIdOf(stored.payload)!
-  yield* run(decisionSql.lockPayment, paymentId)
+  yield* all(setAsideSql.lockPayments)
   const recipients = yield* recipientsOf(network.id, [{ pk, keptAt: cursor.primary }])
   const letters = recipients(pk).filter((one) => one.isSetAside && one.state === "dead")
   if (letters.length === 0) return result("gone")

@@ -2,7 +2,7 @@ import { Effect } from "effect"
 import type { Owner } from "../../network-row.ts"
 import { all, type Database, ONCE, type Read, run, type Write } from "../../queries.ts"
 import { type Decided, decidePayment, type Decision } from "./decisions.ts"
-import { type EndedDefinition, endedDefinitionSql, readEndedDefinitions } from "./ended-definitions.ts"
+import { ENDED, type EndedDefinition, endedDefinitionSql } from "./ended-definitions.ts"
 import { readSetAsidePayments, type SetAsideFilter, type SetAsidePayment, setAsideSql } from "./payments.ts"
 import type { LedgerTerms } from "./screen.ts"
 import {
@@ -30,6 +30,8 @@ export interface SetAsideOperations {
   ) => Write<void>
   /** @internal The ended definitions of a network's payment monitors that still have work, oldest first. */
   readonly endedDefinitions: (network: string) => Read<ReadonlyArray<EndedDefinition>>
+  /** @internal All ended definitions of a network's payment monitors, including those that have finished. */
+  readonly allEndedDefinitions: (network: string) => Read<ReadonlyArray<EndedDefinition>>
   /** @internal Stores how far an ended definition has read, and up to where it must. */
   readonly advanceEndedDefinition: (
     owner: Owner,
@@ -53,7 +55,11 @@ export const setAsideOperations = ({ read, write }: Database): SetAsideOperation
   setAsideUnconfirmed: (owner, payments, ledgers) =>
     write("setAsideUnconfirmed", owner, ({ id }, now) => setAsideUnconfirmed(id, payments, ledgers, now)),
 
-  endedDefinitions: (network) => read("endedDefinitions", () => readEndedDefinitions(network)),
+  endedDefinitions: (network) =>
+    read("endedDefinitions", () => ENDED.all(endedDefinitionSql.endedDefinitions, network)),
+
+  allEndedDefinitions: (network) =>
+    read("allEndedDefinitions", () => ENDED.all(endedDefinitionSql.allEndedDefinitions, network)),
 
   advanceEndedDefinition: (owner, { number, next, head }) =>
     Effect.asVoid(

@@ -25,7 +25,7 @@ export interface SetAsideRecord {
   /** The address that it pays, in the form that lists store. Null if the source does not tell. */
   readonly recipient: string | null
   /** As in `PaymentDoubt`. */
-  readonly recipientLists: string
+  readonly recipientLists: ReadonlyArray<string>
   /** As in `PaymentDoubt`. */
   readonly isMoved: boolean
   /** Where it was last found, and as which match. */
@@ -54,6 +54,7 @@ const FIELDS = {
   ...Struct.omit(s, ["primaryPos", "secondaryPos"]),
   code: s.code.narrow<SetAsideCode>(),
   state: s.state.narrow<SetAsideRecord["state"]>(),
+  recipientLists: s.recipientLists.map((json): ReadonlyArray<string> => JSON.parse(json)),
   isMoved: s.isMoved.map(Boolean),
   cursor: cursorIn(s),
 }
@@ -75,7 +76,12 @@ const LISTED = rowOf({
   ),
 })
 
+/** An arbitrary advisory lock key that other programs are unlikely to use. */
+const PAYMENTS_LOCK = 7_042_651_937
+
 export const setAsideSql = {
+  // The owners of two networks may find or decide the two sides of one move at the same moment. SQLite has only one writer.
+  lockPayments: { sqlite: "SELECT 1", postgres: `SELECT 1 FROM pg_advisory_xact_lock(${PAYMENTS_LOCK})` },
   setAsideRecords: sql`SELECT ${RECORD} FROM set_aside_payments s WHERE s.payment_id ${anyOf("$1", "text")}`,
   setAsideById: sql`SELECT ${LISTED} FROM set_aside_payments s WHERE s.payment_id = $1`,
   setAsideByRecipient: sql`SELECT ${LISTED} FROM set_aside_payments s WHERE s.recipient = $1`,
@@ -102,7 +108,8 @@ export const readSetAsideRecords = (paymentIds: ReadonlyArray<string>): Queries<
   RECORD.all(setAsideSql.setAsideRecords, paymentIds)
 
 export const putSetAsideRecord = (record: SetAsideRecord): Queries<number> => {
-  const { paymentId, monitor, network, code, state, recipient, recipientLists, cursor, matchId } = record
+  const { paymentId, monitor, network, code, state, recipient, cursor, matchId } = record
+  const recipientLists = JSON.stringify(record.recipientLists)
   const values = [paymentId, monitor, network, code, state, recipient, recipientLists, cursor.primary, cursor.secondary]
   return run(setAsideSql.putSetAsideRecord, ...values, matchId, Number(record.isMoved))
 }

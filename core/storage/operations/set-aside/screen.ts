@@ -16,6 +16,7 @@
  * `customers`, and is a plain match for that of `company`, so rule 6 drops the first. If `company` does not accept his token,
  * rule 8 sets it aside.
  */
+import { Equal } from "effect"
 import { paymentIdOf } from "../../../model/sink-event.ts"
 import { type PaymentDoubt, FEED_LEDGER } from "../../../model/set-aside.ts"
 import type { Emission, NewMatch } from "../../../rules/gates/emission.ts"
@@ -24,7 +25,14 @@ import { all, type Queries } from "../../queries.ts"
 import { anyOf, indexedBy, sql } from "../../sql.ts"
 import { newestLives } from "../newest-lives.ts"
 import { recipientsOf } from "../recipients.ts"
-import { endLettersOf, type SetAsideRecord, putSetAsideRecord, readSetAsideRecords, recipientIn } from "./payments.ts"
+import {
+  endLettersOf,
+  type SetAsideRecord,
+  putSetAsideRecord,
+  readSetAsideRecords,
+  recipientIn,
+  setAsideSql,
+} from "./payments.ts"
 
 /** Tells a commit who keeps a ledger. */
 export interface LedgerTerms {
@@ -33,7 +41,7 @@ export interface LedgerTerms {
   /** The other networks of the chain. */
   readonly siblings: () => ReadonlyArray<string>
   /** The entries that have added an address to these lists, and as negative numbers those that have removed it. */
-  readonly historyOf: (address: string, recipientLists: string) => ReadonlyArray<number>
+  readonly historyOf: (address: string, recipientLists: ReadonlyArray<string>) => ReadonlyArray<number>
   /** What is known of a monitor that has a ledger, or undefined for any other. */
   readonly monitorOf: (
     monitor: string,
@@ -53,7 +61,7 @@ interface Found {
   readonly paymentId: string
   /** The ledgers that this commit would give it to. */
   readonly ledgers: ReadonlyArray<string>
-  readonly recipientLists: string
+  readonly recipientLists: ReadonlyArray<string>
 }
 
 /** A match that gives a payment to some ledgers, or with none of them to the feed. */
@@ -76,7 +84,7 @@ type Side = Pick<SetAsideRecord, "isMoved" | "recipientLists">
 
 /** Whether two monitors that have set one payment aside are the two sides of a move, so that only one may get it. */
 export const areRivals = (a: Side, b: Side): boolean =>
-  (a.isMoved || b.isMoved) && new Set(a.recipientLists.split(",")).isDisjointFrom(new Set(b.recipientLists.split(",")))
+  (a.isMoved || b.isMoved) && new Set(a.recipientLists).isDisjointFrom(new Set(b.recipientLists))
 
 /** The emissions that are payments of a monitor with a ledger, each with the ledgers that would get it. */
 const paymentsAmong = (emissions: ReadonlyArray<Emission>, { mayKeep, monitorOf }: LedgerTerms): Array<Found> => {
@@ -136,12 +144,13 @@ function* wasCredited(network: string, match: NewMatch, { mayKeep, monitorOf }: 
 
 /** Rule 6. The feed counts only if it is this monitor's ledger too, so that a chat message never replaces a credit. */
 const isLeftToOther = ({ match, ledgers }: Found, delivered: ReadonlyArray<Delivered>, network: string): boolean => {
-  const { code, isAcrossNetworks, isDeliveredElsewhere } = match.doubt ?? {}
+  const { code, isAcrossNetworks, isFromFormerList, isDeliveredElsewhere } = match.doubt ?? {}
   const others = delivered.filter(
     (one) => one.id !== match.id && (one.ledgers.length > 0 || ledgers.includes(FEED_LEDGER)),
   )
   // The other side of a move may have credited it before the move.
-  if (code === "list_change_unsure") return isAcrossNetworks === true && others.some((one) => one.network !== network)
+  if (code === "list_change_unsure")
+    return others.some((one) => isFromFormerList ?? (isAcrossNetworks === true && one.network !== network))
   // Here only a delivery to the same ledgers counts. Another monitor may record all transfers, including the user's own,
   // and an operator's decision for other ledgers does not settle what these are owed.
   if (code === "former_sender" || code === undefined)
@@ -151,7 +160,7 @@ const isLeftToOther = ({ match, ledgers }: Found, delivered: ReadonlyArray<Deliv
 
 /** Whether the recipient of a payment that another monitor has set aside may have moved between the lists of the two. */
 const mayHaveMoved = ({ recipient, recipientLists }: SetAsideRecord, found: Found, { historyOf }: LedgerTerms) =>
-  recipient !== null && historyOf(recipient, `${recipientLists},${found.recipientLists}`).some((seq) => seq < 0)
+  recipient !== null && historyOf(recipient, [...recipientLists, ...found.recipientLists]).some((seq) => seq < 0)
 
 /**
  * Whether the recipient of a payment that another monitor has set aside has left that monitor's lists, and has then joined
@@ -192,6 +201,7 @@ export function* screenPayments(
 ): Queries<ReadonlyArray<Emission>> {
   if (terms === undefined) return emissions
   const payments = paymentsAmong(emissions, terms)
+  if (payments.length > 0 && terms.siblings().length > 0) yield* all(setAsideSql.lockPayments)
   const stored = yield* readSetAsideRecords([...new Set(payments.map(({ paymentId }) => paymentId))])
   const records = Map.groupBy(stored, ({ paymentId }) => paymentId)
   const isPlain = ({ match, paymentId }: Found) => match.doubt === undefined && !records.has(paymentId)
@@ -211,7 +221,7 @@ export function* screenPayments(
       (other) =>
         other.monitor !== match.monitor &&
         other.network === network &&
-        other.recipientLists === recipientLists &&
+        Equal.equals(other.recipientLists, recipientLists) &&
         (terms.monitorOf(other.monitor) === undefined ? "deleted" : "current") === monitors,
     )
 

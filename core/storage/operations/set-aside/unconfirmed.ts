@@ -98,7 +98,7 @@ export function* setAsideUnconfirmed(
     const reason = letterReason.set_aside(code, paymentId)
     for (const seq of waiting)
       yield* run(unconfirmedPaymentSql.setAsideUnconfirmed, seq, now, nextDied(), monitor, reason)
-    const recipientLists = terms.monitorOf(monitor)?.recipientLists ?? ""
+    const recipientLists = terms.monitorOf(monitor)?.recipientLists ?? []
     const about = { paymentId, monitor, network, recipient: recipientIn(payload), recipientLists, cursor, matchId }
     yield* putSetAsideRecord({ ...about, code, state: "waiting", isMoved: false })
   }

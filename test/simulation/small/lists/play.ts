@@ -18,7 +18,6 @@ import type { StartChain } from "../chains/chain.ts"
 import { releaseNewDatabase } from "../hold.ts"
 import { type Scene, STEP_MS, type Steps } from "../scene.ts"
 import { Changes, type Repeat } from "./changes.ts"
-import { LISTS } from "./history.ts"
 import { Operator } from "./operator.ts"
 import type { Ledger } from "./oracle.ts"
 import { NETWORK, type Setup } from "./program.ts"
@@ -130,8 +129,6 @@ class Play {
     const { program } = this.#stage
     if (this.#stage.state !== "reading") await this.#stage.recover()
     const monitors = program.declared.monitors.filter(({ exist }) => exist).flatMap((one) => program.definitionsOf(one))
-    // A list without monitors does not count as one of recipients, so a backfill would credit its former payments again.
-    if (!LISTS.every((list) => program.selectedBy(list).hasMonitors)) return
     const { id, sinks } = random.pick(monitors)
     reach("lists: a backfill")
     log(`${id} is backfilled`)

@@ -88,6 +88,7 @@ interface Program {
   readonly monitors?: ReadonlyArray<any>
   /** Sinks that are no ledgers. */
   readonly sinks?: ReadonlyArray<any>
+  readonly prune?: boolean
   readonly startAfter?: Effect.Effect<void>
   readonly cluster?: { readonly address: string; readonly secret: string }
 }
@@ -143,6 +144,7 @@ export const makeExchange = Effect.fnUntraced(function* (options: Options = {}) 
         monitors: monitors.map(withSinkIds),
       },
       ...(program.startAfter && { startAfter: program.startAfter }),
+      prune: program.prune,
       cluster: program.cluster,
     })
     const runtime = yield* Effect.provideService(Layer.buildWithScope(layer, scope), Metric.MetricRegistry, new Map())

@@ -1,6 +1,8 @@
-/* The ways in which an exchange keeps its books: in a function sink, an action, behind a webhook, or from the feed. */
-import { Effect, Schema, Stream } from "effect"
+/* The ways in which an exchange keeps its books: in a function sink, an action, behind a webhook, or from the feed, also remotely. */
+import { Context, Effect, Layer, Redacted, Schema, Stream } from "effect"
+import { follow as followServer } from "../../../../../client/index.ts"
 import { Action, Feed, Match, type SinkEvent } from "../../../../../core/index.ts"
+import { GraphqlServer } from "../../../../../server/http.ts"
 import { respond, startReceiver } from "../../../../support/receiver.ts"
 import { waitFor } from "../../../../support/wait.ts"
 
@@ -8,7 +10,7 @@ import { waitFor } from "../../../../support/wait.ts"
 export const LEDGER_KINDS = ["action", "webhook", "feed"] as const
 
 export interface LedgerOptions {
-  readonly kind: "function" | (typeof LEDGER_KINDS)[number]
+  readonly kind: "function" | "follow" | (typeof LEDGER_KINDS)[number]
   readonly confirmations?: number
 }
 
@@ -49,6 +51,8 @@ export const standingMatches = Feed.use((feed) => feed.matches({ first: 1000, af
   Effect.orDie,
 )
 
+const TOKEN = "a-token-for-the-ledger"
+
 const Deposit = Schema.Struct({ payment: Schema.Struct({ id: Schema.String, amount: Schema.String }) })
 
 /** Makes a ledger. Monitors name it by its id among their `sinks`, which `sinkIds` replaces. */
@@ -77,8 +81,9 @@ export const makeLedger = Effect.fnUntraced(function* (id: string, { kind, confi
     })
 
   const positions = new Map<string, string>()
-  const lives = new Map<string, number>()
-  const take = (monitor: string, item: { position: string; id: string; life: number; event?: unknown }) =>
+  /** The life of each credited match, or null if the ledger is not told it. */
+  const lives = new Map<string, number | null>()
+  const take = (monitor: string, item: { position: string; id: string; life: number | null; event?: unknown }) =>
     Effect.sync(() => {
       positions.set(monitor, item.position)
       if (item.event === undefined) {
@@ -104,7 +109,27 @@ export const makeLedger = Effect.fnUntraced(function* (id: string, { kind, confi
       Effect.catchTag(["NotFound", "DefinitionInvalid"], () => followById(monitor.id)),
       Effect.orDie,
     )
-  const followed = new Map<string, unknown>()
+  const followRemotely = Effect.fnUntraced(
+    function* ({ id: monitor }: { readonly id: string }) {
+      const options = { host: "127.0.0.1", port: 0, token: Redacted.make(TOKEN), closeTimeoutMs: 100 }
+      const { address } = Context.get(yield* Layer.build(Layer.fresh(GraphqlServer.layer(options))), GraphqlServer)
+      const changes = followServer({
+        url: `http://127.0.0.1:${address.port}`,
+        token: TOKEN,
+        monitor,
+        after: after(monitor),
+      })
+      yield* Stream.runForEach(Stream.fromAsyncIterable(changes, String), (change) => {
+        if (change.type === "reset") return Effect.die("nothing is restored")
+        const match = change.type === "apply" ? change.match : { id: change.matchId }
+        return take(monitor, { ...match, position: change.position, life: null })
+      })
+    },
+    Effect.scoped,
+    Effect.orDie,
+  )
+  const followed = new Map<string, any>()
+  const readsFeed = kind === "feed" || kind === "follow"
 
   return {
     id,
@@ -113,19 +138,25 @@ export const makeLedger = Effect.fnUntraced(function* (id: string, { kind, confi
     balances: books.balances,
     refusals,
     sinks,
-    sinkIds: { function: [id], webhook: [id], action: ["actions"], feed: [] }[kind] as ReadonlyArray<string>,
+    sinkIds: { function: [id], webhook: [id], action: ["actions"], feed: [], follow: [] }[
+      kind
+    ] as ReadonlyArray<string>,
     actionsOn: (monitors: ReadonlyArray<{ readonly id: string }>) => (kind === "action" ? [actionOn(monitors)] : []),
     /** Credits from the feed, for these monitors and those of earlier starts, until it is interrupted. */
     follow: (monitors: ReadonlyArray<{ readonly id: string }>) => {
-      if (kind === "feed") for (const monitor of monitors) followed.set(monitor.id, monitor)
-      return Effect.forEach([...followed.values()], follow, { concurrency: "unbounded", discard: true })
+      if (readsFeed) for (const monitor of monitors) followed.set(monitor.id, monitor)
+      return Effect.forEach([...followed.values()], (one) => (kind === "follow" ? followRemotely(one) : follow(one)), {
+        concurrency: "unbounded",
+        discard: true,
+      })
     },
-    untilFollowed:
-      kind === "feed"
-        ? waitFor("the ledger has read the feed", standingMatches, (all) => {
-            const own = all.filter(({ match }) => followed.has(match.monitor))
-            return own.length === lives.size && own.every(({ match, life }) => lives.get(match.id) === life)
-          })
-        : Effect.void,
+    untilFollowed: readsFeed
+      ? waitFor("the ledger has read the feed", standingMatches, (all) => {
+          const own = all.filter(({ match }) => followed.has(match.monitor))
+          return (
+            own.length === lives.size && own.every(({ match, life }) => [life, null].includes(lives.get(match.id)!))
+          )
+        })
+      : Effect.void,
   }
 })

@@ -18,7 +18,7 @@ import {
 } from "../exchange.ts"
 import { LEDGER_KINDS } from "../ledgers.ts"
 
-describe.each(LEDGER_KINDS)("for a ledger of the kind %s,", (kind) => {
+describe.each([...LEDGER_KINDS, "follow"] as const)("for a ledger of the kind %s,", (kind) => {
   const ledger = { kind }
 
   it.live("a payment to a removed address waits outside the feed, under a fault, until it is sent", () =>
@@ -34,7 +34,10 @@ describe.each(LEDGER_KINDS)("for a ledger of the kind %s,", (kind) => {
       const [letter, ...others] = yield* server.letters
       const { payment } = JSON.parse(letter!.payload!).event
       assert.deepStrictEqual(others, [])
-      assert.strictEqual(letter!.sink, { action: "actions", webhook: "ledgers", feed: "(feed)" }[kind])
+      assert.strictEqual(
+        letter!.sink,
+        { action: "actions", webhook: "ledgers", feed: "(feed)", follow: "(feed)" }[kind],
+      )
       assert.deepStrictEqual(letter!.setAside, { code: "former_recipient", paymentId: payment.id })
       assert.include(letter!.reason, `set aside: former_recipient: payment ${payment.id}`)
       assert.deepStrictEqual([payment.from, payment.to], addresses(STRANGER, BOB))

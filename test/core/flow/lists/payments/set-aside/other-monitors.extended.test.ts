@@ -145,3 +145,39 @@ it.live("a waiting payment of a dropped token is set aside, although another led
     assert.deepStrictEqual(other!.balances(), {})
   }),
 )
+
+describe.each(["deleted", "disabled"])("after a move, and with the old list's monitor %s,", (change) => {
+  const endOldMonitor = (server: Server) =>
+    change === "deleted"
+      ? server.deleteMonitor("customers")
+      : server.putMonitor({ ...depositsTo("customers"), enabled: false })
+
+  it.live("a backfill of the new list does not credit an earlier payment again", () =>
+    Effect.gen(function* () {
+      const monitors = [depositsTo("customers"), { ...depositsTo("company"), sinks: ["other"] }]
+      const { start, pay, other } = yield* makeExchange({ monitors, other: { kind: "function" } })
+      const server = yield* start()
+      pay(BOB, 100)
+      yield* server.settled
+      yield* Effect.all([server.remove("customers", BOB), server.add("company", BOB), endOldMonitor(server)])
+      pay(BOB, 7)
+      yield* server.settled
+      yield* server.backfillMonitor("company", { from: 1, sinks: ["other"] })
+      assert.deepStrictEqual([yield* server.settled, other!.balances()], [{ customers: 100 }, { company: 7 }])
+    }),
+  )
+
+  it.live("a backfill of the new list sets aside an earlier payment that the old one has not credited", () =>
+    Effect.gen(function* () {
+      const monitors = [depositsTo("customers"), depositsTo("company", [USDC, DAI])]
+      const { start, pay } = yield* makeExchange({ monitors })
+      const server = yield* start()
+      pay(BOB, 100, { token: DAI })
+      yield* server.settled
+      yield* Effect.all([server.remove("customers", BOB), server.add("company", BOB), endOldMonitor(server)])
+      yield* server.settled
+      yield* server.backfill("company")
+      assert.deepStrictEqual(yield* server.settled, { setAside: ["company 100 list_change_unsure"] })
+    }),
+  )
+})
