@@ -7,7 +7,6 @@ import type { Skipped } from "../plugin/contract/source.ts"
 import type { AuditRow } from "./operations/audit.ts"
 import type { NewReread, RereadId } from "./operations/rereads.ts"
 import type { ListChange, ListInheritance } from "./operations/lists.ts"
-import type { EndingDefinition } from "./operations/set-aside/ended-definitions.ts"
 
 export interface Stored<D> {
   readonly definition: D
@@ -100,6 +99,17 @@ export interface SeedRecord {
   readonly hash: string
   /** What tells which parts of that seed have changed since. A record that is stored without it keeps the old one. */
   readonly base?: string
+}
+
+/** The definition of a payment monitor that a change ends. */
+export interface EndingDefinition {
+  readonly definition: MonitorDefinition
+  /** The revision that its matches have. */
+  readonly revision: string
+  /** The monitor's ledgers at the time. */
+  readonly ledgers: ReadonlyArray<string>
+  /** The ids of its lists of recipients. */
+  readonly recipientLists: ReadonlyArray<string>
 }
 
 /**

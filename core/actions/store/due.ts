@@ -1,4 +1,4 @@
-import type { Claimed } from "./claim.ts"
+import { type Claimed, noneRuns } from "./claim.ts"
 import { crashesOf } from "./crashes.ts"
 import { withPayment } from "../../storage/operations/last-matches.ts"
 import { retractionsOf, type Subscriber } from "./known-actions.ts"
@@ -53,8 +53,7 @@ const oldest = (database: Database, awaited: string, withMatches: boolean): stri
       where k.action = w.action
         and (k.type = t.type or (k.type = '${retractionsOf("")}' || t.type
           and (t.kind = 'retracted' ${withMatches ? `or ${isPayment(database)}` : ""})))) = 1
-    and (w.match_id is null or (select 1 from blockwatcher_action_deliveries r
-      where r.match_id = w.match_id and r.state = 'running') is null)
+    and (w.match_id is null or ${noneRuns(database, "w.match_id")})
   order by w.awaited_key, w.due, w.pk`
 
 const nextKey = (database: Database, after: string): string => `(

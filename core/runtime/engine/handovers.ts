@@ -1,8 +1,7 @@
 /* What a change that ends a monitor's definition must do, so that no payment falls between the old and the new one. */
 import type { Catalog, MonitorEntry } from "../../definitions/catalog/catalog.ts"
 import { paymentLedgersOf, recipientListsOf } from "../../definitions/warnings/ledgers.ts"
-import type { EndingDefinition } from "../../storage/operations/set-aside/ended-definitions.ts"
-import type { ResourceChanges } from "../../storage/stored.ts"
+import type { EndingDefinition, ResourceChanges } from "../../storage/stored.ts"
 import type { EngineParts } from "./apply.ts"
 
 /**

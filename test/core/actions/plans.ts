@@ -37,11 +37,16 @@ export const plans = (test: Test): void =>
           select n, 't', 1, 0, n from generate_series(1, ${BACKLOG}) n;
         insert into blockwatcher_action_deliveries (event_seq, action, match_id, state, attempts, due, created_at, awaited_key)
           select seq, 'a', id, 'waiting', 0, 0, 0, nullif((created_at - 1) * 4 / ${BACKLOG}, 3) from blockwatcher_events`)
+      // An empty table keeps the statistics of its columns, so these make it seem that no delivery ever runs.
+      const fillWithFinished = sql(`insert into blockwatcher_events (id, type, version, depth, created_at)
+          select n, 't', 1, 0, n from generate_series(1, 40) n;
+        insert into blockwatcher_action_deliveries (event_seq, action, match_id, state, attempts, due, created_at)
+          select seq, 'other', id, 'succeeded', 0, 0, 0 from blockwatcher_events`)
       const empty = sql("delete from blockwatcher_action_deliveries; delete from blockwatcher_events")
       const claimAfter = (...steps: ReadonlyArray<Effect.Effect<unknown>>) =>
         Effect.andThen(Effect.all(steps), claimSome)
       const outcomes = {
-        "planned while empty": yield* claimAfter(analyze, claimSome, fill),
+        "planned while empty": yield* claimAfter(fillWithFinished, analyze, empty, analyze, claimSome, fill),
         "empty statistics": yield* claimAfter(sql("discard plans")),
         "current statistics": yield* claimAfter(analyze),
         "statistics of an emptied queue": yield* claimAfter(empty, analyze, fill),

@@ -12,20 +12,11 @@ import { EndedDefinitionEntity } from "../../entities/set-aside.ts"
 import { execute } from "../../orm.ts"
 import { type Queries, run } from "../../queries.ts"
 import { sql } from "../../sql.ts"
+import type { EndingDefinition } from "../../stored.ts"
 import { progressOf } from "../resources.ts"
 
 /** How many primaries an ended definition takes on at a time, if it does not know how many were mined before its end. */
 export const ENDED_STEP = 1000
-
-export interface EndingDefinition {
-  readonly definition: MonitorDefinition
-  /** The revision that its matches have. */
-  readonly revision: string
-  /** The monitor's ledgers at the time. */
-  readonly ledgers: ReadonlyArray<string>
-  /** The ids of its lists of recipients. */
-  readonly recipientLists: ReadonlyArray<string>
-}
 
 export interface EndedDefinition extends EndingDefinition {
   readonly number: number
