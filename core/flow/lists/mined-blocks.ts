@@ -93,6 +93,21 @@ export class MinedBlock {
     return staysOf(list, index).some((stay) => others.some((other) => this.#isBeforeMove(stay, other) !== null))
   }
 
+  /**
+   * Whether the block may be from before a move that rule 3 cannot judge: the old list has no monitor now, or had none when
+   * the value left it. Its ledger may then have the payment, or nobody may.
+   */
+  mayPrecedeUnseenMove(list: List, index: number, rivals: ReadonlyArray<Rival>, former: ReadonlyArray<Rival>): boolean {
+    const heads = this.#heads
+    const removalsOf = (rival: Rival) => staysOf(rival.list, rival.index).flatMap(({ removal }) => removal ?? [])
+    const removals = [...former.flatMap(removalsOf), ...rivals.flatMap(removalsOf).filter((seq) => !heads.has(seq))]
+    const { additions } = staysOf(list, index).at(-1)!
+    const [addition] = additions
+    if (removals.length === 0 || additions.some(heads.isBackdated)) return false
+    if (!heads.has(addition)) return removals.some((removal) => removal < addition)
+    return this.#primary <= Math.max(heads.maxHead(addition), heads.addsFrom(addition) - 1)
+  }
+
   /** Rules 1 and 2. */
   #covers({ additions, removal }: Stay, { removesFrom }: Pick<Timeline, "removesFrom"> = this.#timeline): Certainty {
     const primary = this.#primary

@@ -54,8 +54,8 @@ export class MonitorLists implements ListScope {
   readonly parties = new Map<string, Parties>()
   /** Whether the source also finds the events of former members, so that their payments can be set aside. */
   findsFormer: boolean
-  /** For a backfill: the lists of recipients on the chain that only disabled monitors or ended definitions have. */
-  formerLists: ReadonlyArray<string> = []
+  /** Set for a backfill: the lists of recipients on the chain that only disabled monitors or ended definitions have. */
+  formerLists: ReadonlyArray<string> | null = null
   /** Set for a payment monitor. */
   #payments: Payments | null = null
   /** The values of the event that is being matched that are in doubt. */
@@ -102,18 +102,15 @@ export class MonitorLists implements ListScope {
     return this.#payments !== null
   }
 
-  /** Finds a text in the other lists of recipients, by default those of the running monitors on the chain. */
-  #rivalsOf(
-    { list: id, encode }: ListUse,
-    text: string,
-    among: Iterable<readonly [list: string, isOfSibling: boolean]> = this.#lists.recipientsOn(this.#payments!.network),
-  ): ReadonlyArray<Rival> {
+  /** Finds a text in the other lists of recipients on the monitor's chain: those of running monitors, or else `ids`. */
+  #rivalsOf({ list: id, encode }: ListUse, text: string, ids?: ReadonlyArray<string>): ReadonlyArray<Rival> {
     const found: Array<Rival> = []
-    for (const [other, isOfSibling] of among) {
+    const running = this.#lists.recipientsOn(this.#payments!.network)
+    for (const other of ids ?? running.keys()) {
       if (other === id) continue
       const list = this.#lists.get(other)
       someValue(list, text, encode, (index) => {
-        if (index !== -1) found.push({ list, index, isOfSibling })
+        if (index !== -1) found.push({ list, index, isOfSibling: running.get(other) === true })
         return false
       })
     }
@@ -135,13 +132,9 @@ export class MonitorLists implements ListScope {
     const rivals = mined && parties === "recipients" ? this.#rivalsOf(use, text) : []
     const counts = mined ? mined.counts(list, index, rivals) === YES : list.isMemberAt(index, primary, timeline)
     const key = () => `${use.list} ${index} ${parties}`
-    if (counts && mined && parties === "recipients" && this.formerLists.length > 0) {
-      const former = this.#rivalsOf(
-        use,
-        text,
-        this.formerLists.map((id) => [id, false]),
-      )
-      if (mined.counts(list, index, former) !== YES)
+    if (counts && mined && parties === "recipients" && this.formerLists !== null) {
+      const former = this.#rivalsOf(use, text, this.formerLists)
+      if (mined.mayPrecedeUnseenMove(list, index, rivals, former))
         return this.#doubt(false, { key: key(), code: "list_change_unsure", isMoved: true, isFromFormerList: true })
     }
     const removals = list.rememberedRemovals(index)

@@ -1,4 +1,4 @@
-import { Cause, Exit, type Layer, ManagedRuntime } from "effect"
+import { Cause, Clock, Exit, Layer, ManagedRuntime } from "effect"
 import type { RuntimeServices } from "../../../core/services/blockwatcher.ts"
 import { SimulatedProcess } from "../world/processes.ts"
 import type { Command, Scene } from "./scene.ts"
@@ -11,7 +11,9 @@ export class Instance {
 
   constructor({ log }: Pick<Scene, "log">, layerOf: (pid: number) => Layer.Layer<RuntimeServices, unknown>) {
     this.#log = log
-    this.runtime = ManagedRuntime.make(layerOf(this.process.pid))
+    // Runtimes with one clock share their time slices, and a process that is killed would never end its slice.
+    const ownClock = Layer.succeed(Clock.Clock, Object.create(Clock.Clock.defaultValue()))
+    this.runtime = ManagedRuntime.make(Layer.provideMerge(layerOf(this.process.pid), ownClock))
   }
 
   /** Ends the process as SIGTERM does. */

@@ -8,7 +8,8 @@
  * 3. Its recipient has moved between two lists, and an operator has sent it for the other one. It is discarded.
  * 4. It has no doubt, and no other monitor has set it aside. It is an ordinary match.
  * 5. Its block was read before the upgrade, so it may have been settled by hand. It is treated as it was then.
- * 6. Another monitor gives it to a ledger, and its block is not in doubt. It is left to that monitor.
+ * 6. Another monitor gives it to a ledger, and its block is not in doubt. It is left to that monitor. So is a payment from
+ *    before a move that the old list's former monitor has credited or set aside.
  * 7. It was credited before a rewind, and only a token's removal or another monitor speaks against it. It is sent again.
  * 8. Otherwise it is set aside.
  *
@@ -16,7 +17,7 @@
  * `customers`, and is a plain match for that of `company`, so rule 6 drops the first. If `company` does not accept his token,
  * rule 8 sets it aside.
  */
-import { Equal } from "effect"
+import { Array as Arr, Equal, Order } from "effect"
 import { paymentIdOf } from "../../../model/sink-event.ts"
 import { type PaymentDoubt, FEED_LEDGER } from "../../../model/set-aside.ts"
 import type { Emission, NewMatch } from "../../../rules/gates/emission.ts"
@@ -210,10 +211,11 @@ export function* screenPayments(
 
   const [setsAsideFrom] = (yield* all<[number]>(screenSql.setsAsideFrom, network))[0]!
   const delivered = yield* readDelivered(network, doubtful, terms)
-  for (const { paymentId, match, ledgers } of payments.filter(isPlain)) {
+  const noteDelivered = ({ paymentId, match, ledgers }: Found) => {
     const sinks = ledgers.filter((ledger) => ledger !== FEED_LEDGER)
     delivered.getOrInsert(paymentId, []).push({ id: match.id, network, ledgers: sinks })
   }
+  payments.filter(isPlain).forEach(noteDelivered)
 
   /** A payment's records of other monitors that have the same lists of recipients, as the two ids of a rename do. */
   const recordsWithSameLists = ({ match, paymentId, recipientLists }: Found, monitors: "current" | "deleted") =>
@@ -251,7 +253,7 @@ export function* screenPayments(
       return { outcome: "drop", record: recordAs("discarded") }
     if (doubt !== undefined && code !== "no_longer_selected" && match.cursor.primary < setsAsideFrom)
       return isHit ? PASS : DROP
-    if (hasOther) return DROP
+    if (hasOther || (doubt?.isFromFormerList && others.length > 0)) return DROP
     const mayBeCreditedAgain = doubt === undefined || (code === "no_longer_selected" && isHit)
     if (mayBeCreditedAgain && (yield* wasCredited(network, match, ledgerTerms)))
       return doubt === undefined ? PASS : { outcome: "pass", record: recordAs("sent") }
@@ -259,13 +261,15 @@ export function* screenPayments(
   }
 
   const replaced = new Map<Emission, ReadonlyArray<Emission>>()
-  for (const found of doubtful) {
+  // Hits come first, because one that passes decides about the payment's other matches.
+  for (const found of Arr.sortWith(doubtful, ({ match }) => match.doubt?.isHit === false, Order.Boolean)) {
     const { emission, match, paymentId, recipientLists } = found
     const { id: matchId, monitor, cursor, payload } = match
     const own = records.get(paymentId)?.find((one) => one.monitor === monitor)
     const earlier = own ?? recordsWithSameLists(found, "deleted")[0]
     const verdict = yield* verdictOf(found, earlier, terms)
-    if (verdict.outcome !== "pass") replaced.set(emission, withoutLedgers(found, verdict))
+    if (verdict.outcome === "pass") noteDelivered(found)
+    else replaced.set(emission, withoutLedgers(found, verdict))
     if (verdict.record === undefined) continue
     // The new match takes the place of the earlier one, and of a dead letter that a rollback has left to name the payment.
     if (earlier !== undefined && emission.members[0]!.pk === undefined) yield* endLettersOf(earlier, "cancelled", now)

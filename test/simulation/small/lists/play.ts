@@ -158,6 +158,7 @@ class Play {
     await this.#operator.look()
     const [declared, forget] = [structuredClone(program.declared), oracle.noteBackup()]
     const [read, isPaused] = [await stage.checkpoint(), stage.state === "paused"]
+    const openDoubts = history.doubts.filter(({ to }) => to === Infinity)
     await Effect.runPromise(database.maintenance.backUp(file, { beforeUpgrade: false }))
     const journal: Array<Repeat> = []
     this.#changes.journal = journal
@@ -171,6 +172,8 @@ class Play {
     for (const suffix of ["", "-wal", "-shm"]) rmSync(database.path + suffix, { force: true })
     await Effect.runPromise(restore(database.maintenance, file, "auto"))
     forget()
+    // The backup does not know where these doubts have ended.
+    for (const doubt of openDoubts) doubt.to = Infinity
     stage.state = "held"
     await stage.mine()
     const latest = program.declared
