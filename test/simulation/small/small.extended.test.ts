@@ -100,7 +100,7 @@ it("a deposit does not vanish if its monitor is deleted during a rewind", { time
 })
 
 it("no payment waits for one list's ledger after another's has it", { timeout: 120_000 }, async () => {
-  await expectToPass(["--small", "--lists"], [84, 234, 255])
+  await expectToPass(["--small", "--lists"], [84, 234, 255, 483])
 })
 
 it("addresses are removed and moved on a cluster", { tags: ["PostgreSQL"], timeout: 600_000 }, async () => {

@@ -274,16 +274,10 @@ export function* screenPayments(
     // The new match takes the place of the earlier one, and of a dead letter that a rollback has left to name the payment.
     if (earlier !== undefined && emission.members[0]!.pk === undefined) yield* endLettersOf(earlier, "cancelled", now)
     const recipient = recipientIn(payload)
-    yield* putSetAsideRecord({
-      ...verdict.record,
-      paymentId,
-      monitor,
-      network,
-      recipient,
-      recipientLists,
-      cursor,
-      matchId,
-    })
+    const record = { ...verdict.record, paymentId, monitor, network, recipient, recipientLists, cursor, matchId }
+    yield* putSetAsideRecord(record)
+    // The other side of a move may follow in this commit.
+    if (own === undefined) records.getOrInsert(paymentId, []).push(record)
   }
   return emissions.flatMap((emission) => replaced.get(emission) ?? emission)
 }

@@ -149,11 +149,13 @@ export class Operator {
 
   #waitingAmong(all: ReadonlyArray<DeadLetter>): ReadonlyArray<Letter> {
     const { oracle, setup } = this.#stage
-    return all.filter(isWaiting).map(({ id, sink, monitor, setAside, payload }) => {
+    const letters = all.filter(isWaiting).map(({ id, sink, monitor, setAside, payload }) => {
       const { event } = JSON.parse(payload!) as Match<PaymentEvent>
-      const letter = { id, ledger: setup.ledgers.find((one) => one.id === sink)!, monitor, event, ...setAside! }
-      oracle.checkLetter(letter)
-      return letter
+      return { id, ledger: setup.ledgers.find((one) => one.id === sink)!, monitor, event, ...setAside! }
     })
+    // Another monitor's letter can be the reason for this code, whichever of the two is listed first.
+    const isUnsure = ({ code }: Letter) => Number(code === "list_change_unsure")
+    for (const letter of letters.toSorted((a, b) => isUnsure(a) - isUnsure(b))) oracle.checkLetter(letter)
+    return letters
   }
 }
