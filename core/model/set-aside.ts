@@ -29,6 +29,8 @@ export interface PaymentDoubt {
   readonly recipientLists: ReadonlyArray<string>
   /** Set if its recipient has moved to or from this monitor's list, so that the other list may claim the payment too. */
   readonly isMoved?: boolean
+  /** Set if its recipient had left this monitor's list for another one when it was mined, so that one has the better claim. */
+  readonly hasMovedOn?: true
   /** Set if its recipient is also known to a list on another network of the chain. */
   readonly isAcrossNetworks?: boolean
   /** Set if its recipient has come from a list that no running monitor uses any more, and which may have credited it. */

@@ -17,6 +17,8 @@ export class MonitorTotals {
   readonly broken = new Set<MonitorEntry>()
   /** The enabled monitors with `payment`. For one that does not compile, its selector must tell. */
   readonly payments = new Set<MonitorEntry>()
+  /** The disabled monitors whose payments follow lists. */
+  readonly disabledPayments = new Set<MonitorEntry>()
   /** The monitors that use an extension. */
   readonly extended = new Set<MonitorEntry>()
   /** How many monitors reach each sink. */
@@ -51,6 +53,8 @@ export class MonitorTotals {
     }
     if (entry.suspended ?? Result.getOrUndefined(entry.active)?.extensions?.length)
       this.extended[by === 1 ? "add" : "delete"](entry)
+    if (!enabled && Result.getOrUndefined(entry.active)?.compiled.lists?.hasPayments)
+      this.disabledPayments[by === 1 ? "add" : "delete"](entry)
     if (!enabled) return
     this.enabled += by
     for (const sink of sinks) count(this.sinksOfEnabled, sink, by)

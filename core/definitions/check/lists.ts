@@ -53,6 +53,9 @@ export const usersAmong = (catalog: Catalog, monitors: Iterable<MonitorEntry> = 
   return (id: string) => {
     const found = byList.get(id) ?? []
     const entries = [...found, ...broken.filter(({ text }) => text.includes(id))].map(({ entry }) => entry)
+    // An address may move to or from a list while that has no monitor. One that comes later must know when that was.
+    if (entries.length === 0)
+      return { monitors: [], networks: [...withRecipients], recordsHeadOn: [...withRecipients], uses: [] }
     const users = entries.map(({ stored }) => stored.definition)
     const withPayments = entries.filter(
       ({ active }) => Result.isFailure(active) || active.success.compiled.lists!.hasPayments,

@@ -25,6 +25,11 @@ export class Lists {
   readonly changed = new Signal()
   /** Notified when a network of this process has found the heads of some changes. */
   readonly headsFound = new Signal()
+  /**
+   * For each network that runs here: the lists of recipients on its chain that only disabled monitors or ended definitions
+   * have, each with the last primary that may be theirs.
+   */
+  readonly formerRecipients = new Map<string, ReadonlyMap<string, number>>()
   /** The other networks that are known to read a network's chain. */
   readonly #siblingsOf: (network: string) => ReadonlyArray<string>
   /** The ids of the lists whose members are the recipients of a network's enabled payment monitors. */

@@ -87,20 +87,23 @@ export class MinedBlock {
     return Math.max(NO, ...staysOf(list, index).map(countsIn))
   }
 
-  /** Whether a value has moved from a list to one of these others. */
-  hasMovedOn(list: List, index: number, rivals: ReadonlyArray<Rival>): boolean {
+  /** Whether a value has moved from a list to one of these others, at any time. */
+  hasMoved(list: List, index: number, rivals: ReadonlyArray<Rival>): boolean {
     const others = rivals.flatMap((rival) => staysOf(rival.list, rival.index))
     return staysOf(list, index).some((stay) => others.some((other) => this.#isBeforeMove(stay, other) !== null))
   }
 
-  /**
-   * Whether the block may be from before a move that rule 3 cannot judge: the old list has no monitor now, or had none when
-   * the value left it. Its ledger may then have the payment, or nobody may.
-   */
-  mayPrecedeUnseenMove(list: List, index: number, rivals: ReadonlyArray<Rival>, former: ReadonlyArray<Rival>): boolean {
+  /** Whether a value had gone on to one of these other lists before the block, since it last left this one. */
+  hasMovedOn(list: List, index: number, rivals: ReadonlyArray<Rival>): boolean {
+    const last = staysOf(list, index).findLast(({ removal }) => removal !== null && this.#wasUnread(removal))
+    const others = rivals.flatMap((rival) => staysOf(rival.list, rival.index))
+    return last !== undefined && others.some((other) => this.#isBeforeMove(last, other) === NO)
+  }
+
+  /** Whether the block may be from before a value came here from one of these lists. It needs no marks of those. */
+  mayPrecedeMove(list: List, index: number, rivals: ReadonlyArray<Rival>): boolean {
     const heads = this.#heads
-    const removalsOf = (rival: Rival) => staysOf(rival.list, rival.index).flatMap(({ removal }) => removal ?? [])
-    const removals = [...former.flatMap(removalsOf), ...rivals.flatMap(removalsOf).filter((seq) => !heads.has(seq))]
+    const removals = rivals.flatMap((rival) => staysOf(rival.list, rival.index).flatMap(({ removal }) => removal ?? []))
     const { additions } = staysOf(list, index).at(-1)!
     const [addition] = additions
     if (removals.length === 0 || additions.some(heads.isBackdated)) return false

@@ -25,7 +25,10 @@ const minedBlockAt = (primary: number, timeline: Timeline, mustDecide: boolean):
 }
 
 /** A value of an event for which a list might also give the other answer. */
-interface DoubtedValue extends Pick<PaymentDoubt, "code" | "isMoved" | "isAcrossNetworks" | "isFromFormerList"> {
+interface DoubtedValue extends Pick<
+  PaymentDoubt,
+  "code" | "isMoved" | "hasMovedOn" | "isAcrossNetworks" | "isFromFormerList"
+> {
   /** The list, the value's index in it, and its role. */
   readonly key: string
 }
@@ -54,8 +57,6 @@ export class MonitorLists implements ListScope {
   readonly parties = new Map<string, Parties>()
   /** Whether the source also finds the events of former members, so that their payments can be set aside. */
   findsFormer: boolean
-  /** Set for a backfill: the lists of recipients on the chain that only disabled monitors or ended definitions have. */
-  formerLists: ReadonlyArray<string> | null = null
   /** Set for a payment monitor. */
   #payments: Payments | null = null
   /** The values of the event that is being matched that are in doubt. */
@@ -117,6 +118,14 @@ export class MonitorLists implements ListScope {
     return found
   }
 
+  /** Whether a recipient has come from a list that no running monitor uses, and whose ledger may have this block's payments. */
+  #mayBeOfFormerList(mined: MinedBlock, use: ListUse, text: string, index: number): boolean {
+    const former = this.#lists.formerRecipients.get(this.#payments!.network)
+    if (!former?.size || !this.findsFormer || !this.#payments!.setsAside) return false
+    const ids = [...former.keys()].filter((id) => this.#primary <= former.get(id)!)
+    return mined.mayPrecedeMove(this.#lists.get(use.list), index, this.#rivalsOf(use, text, ids))
+  }
+
   /** Notes a doubt about a value, and returns the answer to go on with. */
   #doubt(answer: boolean, doubted: DoubtedValue): boolean {
     if (this.#flipped.includes(doubted.key)) return !answer
@@ -132,19 +141,16 @@ export class MonitorLists implements ListScope {
     const rivals = mined && parties === "recipients" ? this.#rivalsOf(use, text) : []
     const counts = mined ? mined.counts(list, index, rivals) === YES : list.isMemberAt(index, primary, timeline)
     const key = () => `${use.list} ${index} ${parties}`
-    if (counts && mined && parties === "recipients" && this.formerLists !== null) {
-      const former = this.#rivalsOf(use, text, this.formerLists)
-      if (mined.mayPrecedeUnseenMove(list, index, rivals, former))
-        return this.#doubt(false, { key: key(), code: "list_change_unsure", isMoved: true, isFromFormerList: true })
-    }
+    if (counts && mined && parties === "recipients" && this.#mayBeOfFormerList(mined, use, text, index))
+      return this.#doubt(false, { key: key(), code: "list_change_unsure", isMoved: true, isFromFormerList: true })
     const removals = list.rememberedRemovals(index)
     const { heads } = timeline
     if (heads === undefined || !this.#payments!.setsAside || removals.length + rivals.length === 0) return counts
-    const doubt = (code: SetAsideCode, isMoved = false) =>
+    const doubt = (code: SetAsideCode, move: Pick<PaymentDoubt, "isMoved" | "hasMovedOn"> = {}) =>
       this.#doubt(counts, {
         key: key(),
         code,
-        isMoved,
+        ...move,
         isAcrossNetworks: rivals.some(({ isOfSibling }) => isOfSibling),
       })
     if (parties === undefined) {
@@ -156,11 +162,13 @@ export class MonitorLists implements ListScope {
     if (block?.counts(list, index, rivals) === UNSURE)
       return isForgotten
         ? false
-        : doubt("list_change_unsure", list.isMember(index) && block.counts(list, index, []) === YES)
+        : doubt("list_change_unsure", { isMoved: list.isMember(index) && block.counts(list, index, []) === YES })
     if (counts || !removals.some((seq) => heads.removesFrom(seq) <= primary)) return counts
     if (parties === "senders") return doubt("former_sender")
-    const isMoved = new MinedBlock(primary, timeline, heads, true).hasMovedOn(list, index, this.#rivalsOf(use, text))
-    return doubt("former_recipient", isMoved)
+    const late = new MinedBlock(primary, timeline, heads, true)
+    const others = this.#rivalsOf(use, text)
+    const hasMovedOn = late.hasMovedOn(list, index, others)
+    return doubt("former_recipient", { isMoved: late.hasMoved(list, index, others), ...(hasMovedOn && { hasMovedOn }) })
   }
 
   /** Whether a change of a list may decide about the event that was matched last. */

@@ -37,11 +37,6 @@ export interface HeadlessMark {
   readonly isLate: boolean
 }
 
-/** The heads of an entry, with its time in ms. */
-export interface TimedHeads extends ListHeads {
-  readonly changedAt: number
-}
-
 /** Where the entries of all lists count on one network, and what the network must still read for them. */
 export class NetworkMarks implements Timeline, Heads {
   /** The ownership for which the marks were loaded; null if they never were. Only owners need them. */
@@ -141,8 +136,7 @@ export class NetworkMarks implements Timeline, Heads {
     const from = isFixed(mark) ? Math.max(0, removesFrom) : Math.max(addsFrom, removesFrom - 1)
     if (isOpen) this.open.set(seq, { seq, list, from, next: from })
     if (mark.isBackdated) this.#backdated.add(seq)
-    this.#changedAt.set(seq, changedAt ?? 0)
-    if (minHead !== null && maxHead !== null) this.setHeads([{ seq, minHead, maxHead }])
+    if (minHead !== null && maxHead !== null) this.setHeads([{ seq, changedAt: changedAt ?? 0, minHead, maxHead }])
     else if (changedAt !== null) {
       this.headless.set(seq, { seq, changedAt, isLate: minHead !== null })
       this.due.heads.openUnsafe()
@@ -165,7 +159,8 @@ export class NetworkMarks implements Timeline, Heads {
   }
 
   setHeads(heads: ReadonlyArray<ListHeads>): void {
-    for (const { seq, minHead, maxHead } of heads) {
+    for (const { seq, changedAt, minHead, maxHead } of heads) {
+      this.#changedAt.set(seq, changedAt)
       this.#afterMinHead.set(seq, minHead + 1)
       this.#afterMaxHead.set(seq, maxHead + 1)
       this.#lastKnownHead = Math.max(this.#lastKnownHead, maxHead)
@@ -174,8 +169,8 @@ export class NetworkMarks implements Timeline, Heads {
   }
 
   /** The entries whose highest head is known, and is this primary or a later one. */
-  headsFrom(primary: number): ReadonlyArray<TimedHeads> {
-    const found: Array<TimedHeads> = []
+  headsFrom(primary: number): ReadonlyArray<ListHeads> {
+    const found: Array<ListHeads> = []
     for (let seq = 1; seq <= this.revision; seq++) {
       const changedAt = this.#changedAt.get(seq)
       const maxHead = this.maxHead(seq)

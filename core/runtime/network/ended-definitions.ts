@@ -15,7 +15,7 @@ import { paymentIdOf } from "../../model/sink-event.ts"
 import { backoff } from "../../base/backoff.ts"
 import { pluginOfNetwork } from "../../definitions/catalog/network-plugin.ts"
 import { compileMonitor } from "../../definitions/compile/monitor.ts"
-import { paymentLedgersOf } from "../../definitions/warnings/ledgers.ts"
+import { paymentLedgersOf, recipientListsOf } from "../../definitions/warnings/ledgers.ts"
 import { MonitorLists } from "../../flow/lists/monitor-lists.ts"
 import { OwnedNetwork } from "../../flow/ownership/owned-network.ts"
 import { interestOf } from "../../flow/pipeline/interest-versions.ts"
@@ -39,8 +39,8 @@ import { SupervisedNetwork } from "./supervised-network.ts"
 const SILENT_FAILURES = 3
 const MAX_BACKOFF_MS = 10_000
 
-/** How often the progress of the chain's other networks is read while a definition waits for them. */
-const SIBLING_POLL = "1 second"
+/** How often a definition looks again while it waits for other reads of its blocks, as by another network. */
+const OTHERS_POLL = "1 second"
 
 /** Reads committed blocks with an ended definition, and commits its payments with a doubt. */
 const readBlocks = Effect.fnUntraced(function* (running: RunningSource, ended: EndedDefinition, range: PrimaryRange) {
@@ -70,7 +70,7 @@ const readBlocks = Effect.fnUntraced(function* (running: RunningSource, ended: E
     const anchors = eventAnchorsOf(batch)
     const hashes = new Map(anchors.map(({ primary, hash }) => [primary, hash]))
     const matches = matchEvents(network, monitors, () => ledgers, batch.events, null).matches.flatMap((match) => {
-      if (paymentIdOf(match.payload) === undefined) return []
+      if (paymentIdOf(match.payload) === undefined || match.doubt?.hasMovedOn) return []
       const { failure: _, ...found } = match
       const isMoved = match.doubt?.isMoved ?? false
       return { ...found, doubt: { ...doubt, isMoved }, hash: hashes.get(match.cursor.primary) ?? null }
@@ -92,6 +92,26 @@ const readBySiblings = Effect.gen(function* () {
     if (progress?.paused !== true) last = Math.min(last, progress?.committed ? lastWhole(progress.committed) : -1)
   }
   return last
+})
+
+/**
+ * Finds the lists of recipients on the chain that no running monitor uses any more. Otherwise a rewind or backfill would give
+ * the earlier payments of an address that has left one to its new list.
+ */
+const findFormerLists = Effect.gen(function* () {
+  const { network, storage } = yield* OwnedNetwork
+  const { catalog } = yield* SupervisedNetwork
+  const former = new Map<string, number>()
+  const note = (lists: ReadonlyArray<string>, last: number) => {
+    for (const list of lists) former.set(list, Math.max(last, former.get(list) ?? -1))
+  }
+  for (const id of [network, ...catalog.siblingsOf(network)]) {
+    for (const { recipientLists, head } of yield* storage.allEndedDefinitions(id))
+      note(recipientLists, head ?? Infinity)
+    for (const monitor of catalog.totals.get(id)?.disabledPayments ?? []) note(recipientListsOf(monitor), Infinity)
+  }
+  for (const running of catalog.lists.recipientsOn(network).keys()) former.delete(running)
+  catalog.lists.formerRecipients.set(network, former)
 })
 
 /** Takes an ended definition one step further, up to the primary `committed`. Returns whether it has done anything. */
@@ -123,6 +143,7 @@ export const makeEndedReader = Effect.fnUntraced(function* (running: RunningSour
   const emitted = Latch.makeUnsafe(false)
   const startedAt = yield* Clock.currentTimeMillis
   let hasEmitted = false
+  if (catalog.lists.all.size > 0) yield* findFormerLists
 
   /** Finds the heads first, because the caller of the change waits for them. */
   const withHeads = Effect.gen(function* () {
@@ -138,10 +159,13 @@ export const makeEndedReader = Effect.fnUntraced(function* (running: RunningSour
   /** Takes one step for each definition. One that fails does not hold up the others. */
   const round = Effect.gen(function* () {
     const all = yield* withHeads
+    if (catalog.lists.all.size > 0) yield* findFormerLists
     if (all.length === 0) return { waitsFor: Effect.never, problems: [] }
     yield* running.pipeline.allCommitted
     const readHere = lastWhole(running.pipeline.committed()!)
-    const readByAll = Math.min(readHere, yield* readBySiblings)
+    // The current monitors may still have to read some blocks again for a value that was just added to a list.
+    const reopened = Array.from(catalog.lists.marksOf(network).open.values(), ({ next }) => next - 1)
+    const readByAll = reopened.reduce((a, b) => Math.min(a, b), Math.min(readHere, yield* readBySiblings))
     let hasMore = false
     const problems: Array<string> = []
     for (const ended of all) {
@@ -158,7 +182,7 @@ export const makeEndedReader = Effect.fnUntraced(function* (running: RunningSour
       )
       hasMore ||= advanced
     }
-    const nextBlocks = readByAll < readHere ? Effect.sleep(SIBLING_POLL) : emitted.await
+    const nextBlocks = readByAll < readHere ? Effect.sleep(OTHERS_POLL) : emitted.await
     return { waitsFor: hasMore ? Effect.yieldNow : nextBlocks, problems }
   })
 

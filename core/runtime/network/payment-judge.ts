@@ -153,7 +153,7 @@ export const makePaymentJudge = Effect.gen(function* () {
         if (isUnchanged && lists?.hasLostValueSince(payment.cursor.primary) !== true) continue
         if (own !== undefined && (yield* selects(own, payment, catalog.lists.marksOf(network)))) continue
         const others = yield* othersSelecting([network, ...catalog.siblingsOf(network)], payment, false)
-        unselected.push({ ...payment, isSelectedByOther: others.length > 0 })
+        unselected.push({ ...payment, ledgersOfOthers: others.flatMap((other) => paymentLedgersOf(around, other)) })
       }
       return unselected
     }),

@@ -83,6 +83,8 @@ export interface ListMark {
 /** The bounds of the chain's head at an entry of the log. They are equal if the head is known exactly. */
 export interface ListHeads {
   readonly seq: number
+  /** The time in ms at which the node must have been current: that of the change, or of an answer that came late. */
+  readonly changedAt: number
   /** It is -1 if no block is known to be older. */
   readonly minHead: number
   readonly maxHead: number
@@ -133,7 +135,7 @@ export const listSql = {
   listMarks: sql`SELECT ${MARK} FROM list_marks m ${JOIN} list_entries e ON e.seq = m.seq
     WHERE m.network ${amongJson("$1")} AND m.seq > $2 AND m.seq <= $3 ORDER BY m.seq`,
   closeListMarks: sql`UPDATE list_marks SET is_open = 0 WHERE network = $1 AND seq BETWEEN $2 AND $3`,
-  putListHeads: sql`UPDATE list_marks SET min_head = $3, max_head = $4 WHERE network = $1 AND seq = $2`,
+  putListHeads: sql`UPDATE list_marks SET min_head = $3, max_head = $4, changed_at = $5 WHERE network = $1 AND seq = $2`,
   headDeadlines: sql`SELECT c.deadline FROM (
       SELECT network, min(changed_at) + ${String(HEAD_WAIT_MS)} AS deadline FROM list_marks
         WHERE network ${amongJson("$1")} AND seq > $2 AND seq <= $3 AND changed_at IS NOT NULL AND min_head IS NULL GROUP BY network
@@ -160,7 +162,8 @@ export const listOperations = ({ read, write }: Database): ListOperations => ({
   putListHeads: Effect.fnUntraced(function* (owner, heads) {
     for (const some of Array.chunksOf(heads, MARKS)) {
       yield* write("putListHeads", owner, function* ({ id }) {
-        for (const { seq, minHead, maxHead } of some) yield* run(listSql.putListHeads, id, seq, minHead, maxHead)
+        for (const { seq, minHead, maxHead, changedAt } of some)
+          yield* run(listSql.putListHeads, id, seq, minHead, maxHead, changedAt)
       })
     }
   }),

@@ -99,8 +99,8 @@ it("a deposit does not vanish if its monitor is deleted during a rewind", { time
   await expectToPass(["--small", "--lists"], [71])
 })
 
-it("no payment waits for one list's ledger after another's has it", { timeout: 120_000 }, async () => {
-  await expectToPass(["--small", "--lists"], [84, 234, 255, 483])
+it("moves are judged across deleted monitors, outages, rewinds and restores", { timeout: 300_000 }, async () => {
+  await expectToPass(["--small", "--lists"], [84, 234, 255, 299, 317, 332, 400, 427, 445, 447, 483])
 })
 
 it("addresses are removed and moved on a cluster", { tags: ["PostgreSQL"], timeout: 600_000 }, async () => {

@@ -18,10 +18,10 @@
  */
 import { Clock, Effect, Semaphore } from "effect"
 import { backoff } from "../../../base/backoff.ts"
-import type { NetworkMarks, TimedHeads } from "../../../flow/lists/network-marks.ts"
+import type { NetworkMarks } from "../../../flow/lists/network-marks.ts"
 import { OwnedNetwork } from "../../../flow/ownership/owned-network.ts"
 import type { Cursor } from "../../../model/cursor.ts"
-import { HEAD_WAIT_MS } from "../../../storage/operations/lists.ts"
+import { HEAD_WAIT_MS, type ListHeads } from "../../../storage/operations/lists.ts"
 import { askHead, timeOfBlock, wasMinedBefore } from "../head-at-change.ts"
 import { lastWhole } from "../lag/reports.ts"
 import type { RunningSource } from "../network-condition.ts"
@@ -44,7 +44,7 @@ export const makeHeadFinder = Effect.fnUntraced(function* (
   /** The changes whose highest head the network has not passed, so that step 3 is still due. */
   const unproven = new Map(marks.headsFrom(emitted).map((heads) => [heads.seq, heads]))
 
-  const store = Effect.fnUntraced(function* (heads: ReadonlyArray<TimedHeads>) {
+  const store = Effect.fnUntraced(function* (heads: ReadonlyArray<ListHeads>) {
     if (heads.length === 0) return
     yield* storage.putListHeads(owner, heads)
     marks.setHeads(heads)
@@ -58,12 +58,14 @@ export const makeHeadFinder = Effect.fnUntraced(function* (
     const head = yield* askHead(running, isReading)
     // Callers stop waiting when the oldest change has waited in vain.
     const waitingSince = changes.find(({ isLate }) => !isLate)?.changedAt ?? 0
-    const isInTime = (yield* Clock.currentTimeMillis) - waitingSince < HEAD_WAIT_MS
+    const now = yield* Clock.currentTimeMillis
+    const isInTime = now - waitingSince < HEAD_WAIT_MS
     const maxHead = Math.max(head, emitted)
     yield* store(
       changes.map(({ seq, changedAt, isLate }) => ({
         seq,
-        changedAt,
+        // After an outage, the node must be current at its answer, or it may lack blocks from just before the change.
+        changedAt: isInTime ? changedAt : now,
         minHead: isInTime && !isLate ? head : -1,
         maxHead,
       })),
@@ -75,7 +77,7 @@ export const makeHeadFinder = Effect.fnUntraced(function* (
   )
 
   /** Raises the highest heads to the blocks that the nodes of the chain's other networks had at these changes. */
-  const raiseToSiblings = Effect.fnUntraced(function* (changes: ReadonlyArray<TimedHeads>) {
+  const raiseToSiblings = Effect.fnUntraced(function* (changes: ReadonlyArray<ListHeads>) {
     const siblings = changes.length === 0 ? [] : catalog.siblingsOf(network)
     if (siblings.length === 0) return
     const seqs = changes.map(({ seq }) => seq).toSorted((a, b) => a - b)
@@ -87,7 +89,7 @@ export const makeHeadFinder = Effect.fnUntraced(function* (
 
   /** Step 3, for a batch that ends in this primary. */
   const proveHeads = Effect.fnUntraced(function* (upTo: number) {
-    const isPassed = ({ maxHead }: TimedHeads) => maxHead < upTo
+    const isPassed = ({ maxHead }: ListHeads) => maxHead < upTo
     yield* raiseToSiblings(unproven.values().filter(isPassed).toArray())
     const passed = unproven.values().filter(isPassed)
     for (const [maxHead, changes] of Map.groupBy(passed, (heads) => heads.maxHead)) {

@@ -8,8 +8,8 @@
  * 3. Its recipient has moved between two lists, and an operator has sent it for the other one. It is discarded.
  * 4. It has no doubt, and no other monitor has set it aside. It is an ordinary match.
  * 5. Its block was read before the upgrade, so it may have been settled by hand. It is treated as it was then.
- * 6. Another monitor gives it to a ledger, and its block is not in doubt. It is left to that monitor. So is a payment from
- *    before a move that the old list's former monitor has credited or set aside.
+ * 6. Another monitor gives it to a ledger, and its block is not in doubt. It is left to that monitor. So is a payment that the
+ *    other side of a move has set aside, if that side's list had the recipient when it was mined.
  * 7. It was credited before a rewind, and only a token's removal or another monitor speaks against it. It is sent again.
  * 8. Otherwise it is set aside.
  *
@@ -17,7 +17,7 @@
  * `customers`, and is a plain match for that of `company`, so rule 6 drops the first. If `company` does not accept his token,
  * rule 8 sets it aside.
  */
-import { Array as Arr, Equal, Order } from "effect"
+import { Equal } from "effect"
 import { paymentIdOf } from "../../../model/sink-event.ts"
 import { type PaymentDoubt, FEED_LEDGER } from "../../../model/set-aside.ts"
 import type { Emission, NewMatch } from "../../../rules/gates/emission.ts"
@@ -173,6 +173,12 @@ const hasMovedHere = ({ recipient, recipientLists }: SetAsideRecord, found: Foun
   return historyOf(recipient, recipientLists).some((seq) => seq < 0 && here.some((addition) => addition > -seq))
 }
 
+/** Orders the matches of a payment by their claim to it, because what becomes of the first decides about the others. */
+const claimRank = ({ match: { doubt } }: Found): number => {
+  if (doubt?.hasMovedOn) return 2
+  return doubt?.isHit === false ? 1 : 0
+}
+
 /** Rule 2. What no current definition selects is not credited again without an operator. */
 const verdictByRecord = (record: SetAsideRecord, doubt: PaymentDoubt | undefined): Verdict => {
   if (record.state === "discarded") return { outcome: "drop", record }
@@ -253,7 +259,9 @@ export function* screenPayments(
       return { outcome: "drop", record: recordAs("discarded") }
     if (doubt !== undefined && code !== "no_longer_selected" && match.cursor.primary < setsAsideFrom)
       return isHit ? PASS : DROP
-    if (hasOther || (doubt?.isFromFormerList && others.length > 0)) return DROP
+    const isOfOtherList = doubt?.isFromFormerList ?? doubt?.hasMovedOn ?? false
+    if (hasOther || (isOfOtherList && others.some((other) => areRivals(other, { isMoved, recipientLists }))))
+      return DROP
     const mayBeCreditedAgain = doubt === undefined || (code === "no_longer_selected" && isHit)
     if (mayBeCreditedAgain && (yield* wasCredited(network, match, ledgerTerms)))
       return doubt === undefined ? PASS : { outcome: "pass", record: recordAs("sent") }
@@ -261,8 +269,7 @@ export function* screenPayments(
   }
 
   const replaced = new Map<Emission, ReadonlyArray<Emission>>()
-  // Hits come first, because one that passes decides about the payment's other matches.
-  for (const found of Arr.sortWith(doubtful, ({ match }) => match.doubt?.isHit === false, Order.Boolean)) {
+  for (const found of doubtful.toSorted((a, b) => claimRank(a) - claimRank(b))) {
     const { emission, match, paymentId, recipientLists } = found
     const { id: matchId, monitor, cursor, payload } = match
     const own = records.get(paymentId)?.find((one) => one.monitor === monitor)

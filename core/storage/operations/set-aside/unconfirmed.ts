@@ -5,11 +5,12 @@ import type { Cursor } from "../../../model/cursor.ts"
 import { bulk } from "../../bulk.ts"
 import { columnsOf, cursorIn, rowOf } from "../../columns.ts"
 import { DeliveryEntity, MatchEntity } from "../../entities/rows.ts"
+import { actionOf, OUTBOX_SINK } from "../../events.ts"
 import { letterReason } from "../../letter-reason.ts"
 import { type Queries, run, type Writes } from "../../queries.ts"
 import { sql } from "../../sql.ts"
 import { withPayment } from "../last-matches.ts"
-import { recipientsOf } from "../recipients.ts"
+import { type Recipient, recipientsOf } from "../recipients.ts"
 import { rollbackSql } from "../rollback.ts"
 import { UNCONFIRMED_MATCHES } from "../unconfirmed.ts"
 import { putSetAsideRecord, readSetAsideRecords, recipientIn } from "./payments.ts"
@@ -61,15 +62,15 @@ export const readUnconfirmedPayments = (
 
 /** A payment that its monitor no longer selects. */
 export interface UnselectedPayment extends UnconfirmedPayment {
-  /** Whether another monitor with a ledger selects it. */
-  readonly isSelectedByOther: boolean
+  /** The ledgers of the other monitors that select it. */
+  readonly ledgersOfOthers: ReadonlyArray<string>
 }
 
 /**
  * Turns the unconfirmed deliveries of these payments into dead letters, for all ledgers, unless an operator has sent them.
  *
  * If another monitor selects one, it is credited once without an operator. Either that monitor has a match of its own, and
- * these deliveries are cancelled. Or it has begun after the block, as after a rename, and they stay.
+ * these deliveries are cancelled. Or it has begun after the block, as after a rename, and those to its own ledgers stay.
  */
 export function* setAsideUnconfirmed(
   network: string,
@@ -84,16 +85,21 @@ export function* setAsideUnconfirmed(
     const records = yield* readSetAsideRecords([paymentId])
     if (records.some((record) => record.monitor === monitor && record.state === "sent")) continue
     const recipients = (yield* recipientsOf(network, [{ pk, keptAt: cursor.primary }]))(pk)
-    const waiting = recipients.flatMap(({ seq, state, sink }) =>
-      state === "unconfirmed" && terms.mayKeep(sink) ? seq : [],
-    )
-    if (waiting.length === 0) continue
-    if (match.isSelectedByOther) {
+    const unconfirmed = recipients.filter(({ state, sink }) => state === "unconfirmed" && terms.mayKeep(sink))
+    if (unconfirmed.length > 0 && match.ledgersOfOthers.length > 0) {
       const delivered = (yield* readDelivered(network, [{ paymentId, match }], terms)).get(paymentId) ?? []
-      if (delivered.some(({ id, ledgers }) => id !== matchId && ledgers.length > 0))
-        yield* run(rollbackSql.cancelOrDiscard, now, waiting)
-      continue
+      if (delivered.some(({ id, ledgers }) => id !== matchId && ledgers.length > 0)) {
+        yield* run(
+          rollbackSql.cancelOrDiscard,
+          now,
+          unconfirmed.map(({ seq }) => seq),
+        )
+        continue
+      }
     }
+    const isKept = ({ sink }: Recipient) => match.ledgersOfOthers.includes(actionOf(sink) === null ? sink : OUTBOX_SINK)
+    const waiting = unconfirmed.flatMap((one) => (isKept(one) ? [] : one.seq))
+    if (waiting.length === 0) continue
     const nextDied = yield* bulk("takeNumbers", "died", waiting.length)
     const reason = letterReason.set_aside(code, paymentId)
     for (const seq of waiting)

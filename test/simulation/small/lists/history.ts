@@ -162,7 +162,7 @@ export class History {
           other.list !== list &&
           other.afterHead !== false &&
           isWithin(mined, other) &&
-          this.#hasKeptMonitors(other.list, mined),
+          this.#selectionsSince(other.list, mined)[0]!.hasMonitors,
       )
       return !isOthers && (ended === null || stay.afterHead === true || this.#mayBeRead(mined, ended))
     })
@@ -196,6 +196,9 @@ export class History {
     const ownRemovals = isSafe ? [] : removals.filter((stay) => stay.list === list)
     const reasons = new Set<Code>()
     if (own.length === 0) return reasons
+    // The other list's ledger may have had it before that list lost its monitors.
+    if (stays.some((stay) => stay.list !== list && stay.ended !== null && !this.#hasKeptMonitors(stay.list, mined)))
+      reasons.add("list_change_unsure")
     if (isUnsure || ownRemovals.some(({ began }) => !isAfter(mined, began))) reasons.add("list_change_unsure")
     // A block that a move gives to the other list is also after this one's part of the stay.
     if (ownRemovals.some(({ ended }) => !isBefore(mined, ended) || stays.length > own.length || isUnsure))
@@ -238,7 +241,7 @@ export class History {
     return this.#selections[list].filter(({ ended }) => isBefore(mined, ended))
   }
 
-  /** A list whose last monitor is deleted has no ledger, and hands its payments over to any other that selects them. */
+  /** Whether a list has had a monitor ever since a payment was mined. */
   #hasKeptMonitors(list: ListId, mined: Mined): boolean {
     return this.#selectionsSince(list, mined).every(({ hasMonitors }) => hasMonitors)
   }

@@ -147,7 +147,9 @@ export class ListOracle {
     for (const ledger of crediting) {
       if (discarded.has(ledger.list)) yield `doubled: ${ledger.id} has it, although it is discarded`
       // A ledger keeps what it has while another ledger of its monitor waits for the operator.
-      for (const other of waiting.filter((one) => one === ledger || one.list !== ledger.list))
+      // A restore can forget that a waiting payment was credited. The operator's decision must then settle it.
+      const isKnown = fate.credited.has(ledger.id)
+      for (const other of waiting.filter((one) => (one === ledger ? isKnown : one.list !== ledger.list)))
         yield `doubled: ${ledger.id} has it, and it is set aside for ${other.id}`
     }
 

@@ -181,3 +181,61 @@ describe.each(["deleted", "disabled"])("after a move, and with the old list's mo
     }),
   )
 })
+
+describe("a payment to an address that has moved is set aside only for its new list,", () => {
+  const both = (...tokens: Array<number>) => [depositsTo("customers", tokens), depositsTo("company", tokens)]
+  const startAfterMove = Effect.gen(function* () {
+    const exchange = yield* makeExchange({ monitors: both(USDC, DAI) })
+    const server = yield* exchange.start()
+    yield* server.changeList("customers", { remove: [addressOf(BOB)], moveTo: "company" })
+    yield* server.settled
+    return { server, pay: exchange.pay }
+  })
+
+  it.live("once it has left that too", () =>
+    Effect.gen(function* () {
+      const { server, pay } = yield* startAfterMove
+      yield* server.remove("company", BOB)
+      pay(BOB, 100)
+      assert.deepStrictEqual(yield* server.settled, { setAside: ["company 100 former_recipient"] })
+      yield* server.discard(100, "company")
+      yield* server.rewind
+      assert.deepStrictEqual(yield* server.settled, {})
+    }),
+  )
+
+  it.live("also after it has moved back", () =>
+    Effect.gen(function* () {
+      const { server, pay } = yield* startAfterMove
+      yield* server.changeList("company", { remove: [addressOf(BOB)], moveTo: "customers" })
+      yield* server.settled
+      yield* server.remove("customers", BOB)
+      pay(BOB, 100)
+      assert.deepStrictEqual(yield* server.settled, { setAside: ["customers 100 former_recipient"] })
+    }),
+  )
+
+  it.live("if both monitors drop its token, and a discard then outlasts a rewind", () =>
+    Effect.gen(function* () {
+      const { server, pay } = yield* startAfterMove
+      pay(BOB, 100, { token: DAI })
+      yield* Effect.forEach(both(USDC), server.putMonitor)
+      assert.deepStrictEqual(yield* server.settled, { setAside: ["company 100 no_longer_selected"] })
+      yield* server.discard(100, "company")
+      yield* server.rewind
+      assert.deepStrictEqual(yield* server.settled, {})
+    }),
+  )
+})
+
+it.live("a move that adds first is divided, although the new list gets its monitor only afterwards", () =>
+  Effect.gen(function* () {
+    const { start, pay } = yield* makeExchange({ monitors: [depositsTo("customers")] })
+    const server = yield* start()
+    pay(BOB, 100)
+    yield* Effect.all([server.add("company", BOB), server.remove("customers", BOB)])
+    yield* server.putMonitor(depositsTo("company"))
+    pay(BOB, 7)
+    assert.deepStrictEqual(yield* server.settled, { customers: 100, company: 7 })
+  }),
+)
