@@ -259,12 +259,12 @@ export function* screenPayments(
       return { outcome: "drop", record: recordAs("discarded") }
     if (doubt !== undefined && code !== "no_longer_selected" && match.cursor.primary < setsAsideFrom)
       return isHit ? PASS : DROP
+    if (doubt === undefined && (yield* wasCredited(network, match, ledgerTerms))) return PASS
     const isOfOtherList = doubt?.isFromFormerList ?? doubt?.hasMovedOn ?? false
     if (hasOther || (isOfOtherList && others.some((other) => areRivals(other, { isMoved, recipientLists }))))
       return DROP
-    const mayBeCreditedAgain = doubt === undefined || (code === "no_longer_selected" && isHit)
-    if (mayBeCreditedAgain && (yield* wasCredited(network, match, ledgerTerms)))
-      return doubt === undefined ? PASS : { outcome: "pass", record: recordAs("sent") }
+    if (code === "no_longer_selected" && isHit && (yield* wasCredited(network, match, ledgerTerms)))
+      return { outcome: "pass", record: recordAs("sent") }
     return found.ledgers.length === 0 ? DROP : { outcome: "setAside", record: recordAs("waiting") }
   }
 
