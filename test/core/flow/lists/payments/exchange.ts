@@ -144,7 +144,7 @@ export const makeExchange = Effect.fnUntraced(function* (options: Options = {}) 
         monitors: monitors.map(withSinkIds),
       },
       ...(program.startAfter && { startAfter: program.startAfter }),
-      prune: program.prune,
+      prune: program.prune ?? false,
       cluster: program.cluster,
     })
     const runtime = yield* Effect.provideService(Layer.buildWithScope(layer, scope), Metric.MetricRegistry, new Map())
