@@ -1,4 +1,5 @@
-import { Clock, Effect, Result, Struct } from "effect"
+import { Clock, Context, Effect, Result, Struct } from "effect"
+import { RuntimeDirectory } from "../../actions/subscribers/directory.ts"
 import { formatTime } from "../../base/format.ts"
 import type { Catalog, MonitorEntry } from "../../definitions/catalog/catalog.ts"
 import { trackedOf } from "../../definitions/catalog/monitor-table.ts"
@@ -15,6 +16,7 @@ import type { BackfillRequest } from "../../storage/operations/rereads.ts"
 import { hasUnreadBlocks } from "../../storage/operations/set-aside/ended-definitions.ts"
 import { type Backfill, Storage } from "../../storage/storage.ts"
 import { Engine } from "../../runtime/engine/engine.ts"
+import { type AddedActionsVerdict, judgeForAddedActions } from "./added-actions.ts"
 import { blocksOfPeriod } from "./periods.ts"
 import { type RereadView, viewOfReread } from "./reread-view.ts"
 
@@ -58,6 +60,8 @@ export interface BackfillCommands {
   /**
    * Starts a durable job that sends sinks the matches of a monitor that they provably lack, with their normal ids. Returns
    * once it is stored; watch `backfills` for its progress.
+   *
+   * It cannot give a new action the matches that other actions have got, and refuses such a range unless it may be a repair.
    */
   readonly backfillMonitor: (
     id: string,
@@ -94,6 +98,7 @@ export const makeBackfillCommands = Effect.gen(function* () {
   const engine = yield* Engine
   const storage = yield* Storage
   const { catalog, plugins } = engine
+  const context = Context.pick(Storage, RuntimeDirectory)(yield* Effect.context<Storage>())
 
   /** Warns that `again` cannot repeat what a restore of this database has forgotten. */
   const restoreNotes = (): ReadonlyArray<string> => {
@@ -203,7 +208,15 @@ export const makeBackfillCommands = Effect.gen(function* () {
     }
   })
 
-  const start = Effect.fnUntraced(function* (id: string, options: ResolvedOptions) {
+  /** Finds what a backfill would not give to added actions. It leaves an invalid request to `start`. */
+  const judge = Effect.fnUntraced(function* (id: string, options: ResolvedOptions) {
+    const { from, to = Number.MAX_SAFE_INTEGER, sinks = [], sendUnknown = false, sendMatches = [] } = options
+    if (!sinks.includes(OUTBOX_SINK) || problemsOf(options, Number.MAX_SAFE_INTEGER).length > 0) return null
+    const verdict = judgeForAddedActions(yield* known(id), { from, to }, sendUnknown || sendMatches.length > 0)
+    return yield* Effect.provideContext(verdict, context)
+  })
+
+  const start = Effect.fnUntraced(function* (id: string, options: ResolvedOptions, added: AddedActionsVerdict | null) {
     const entry = yield* known(id)
     const { stored: monitor, active } = entry
     const { network, enabled } = monitor.definition
@@ -220,6 +233,10 @@ export const makeBackfillCommands = Effect.gen(function* () {
     if (plugins.source(module)?.resumable !== true) return yield* refuse(`${module} cannot read the past`)
     if ((yield* jobOf(network, id))?.state === "running")
       return yield* refuse("its backfill is running; cancel that first")
+    if (added?.refusal != null) {
+      const path = `sinks[${options.sinks!.indexOf(OUTBOX_SINK)}]`
+      return yield* new Refused({ resource: "the backfill", problems: [{ path, message: added.refusal }] })
+    }
     const { from, to = null, sendUnknown = false, sendMatches = [] } = options
     const sinks = [...new Set(options.sinks)]
     const leftOver = catalog.seeds.left.flatMap((one) => (one.kind === "monitor" && one.id !== id ? [one.id] : []))
@@ -230,6 +247,7 @@ export const makeBackfillCommands = Effect.gen(function* () {
       sendMatches,
       leftOver,
       ...(options.again && { again: true as const }),
+      ...(added && { lacked: added.lacked }),
       ...Struct.pick(options, ["times", "onlyRepeatsBeforeStart"]),
     }
     const job = { network, monitor: id, revision: monitor.matchRevision, sinks, from, to: null, recheck: null, request }
@@ -280,9 +298,10 @@ export const makeBackfillCommands = Effect.gen(function* () {
   return {
     dismissSkippedBlocks,
     backfills: Effect.suspend(() => Effect.map(jobsOf([...catalog.networks.keys()]), (jobs) => jobs.map(viewOf))),
-    backfillMonitor: Effect.fn("Resources.backfillMonitor")((id: string, options: BackfillOptions) =>
-      Effect.flatMap(resolve(id, options), (resolved) => engine.exclusively(start(id, resolved))),
-    ),
+    backfillMonitor: Effect.fn("Resources.backfillMonitor")(function* (id: string, options: BackfillOptions) {
+      const resolved = yield* resolve(id, options)
+      return yield* engine.exclusively(start(id, resolved, yield* judge(id, resolved)))
+    }),
     cancelBackfill: Effect.fn("Resources.cancelBackfill")((id: string) => engine.exclusively(cancel(id))),
   } satisfies BackfillCommands
 })

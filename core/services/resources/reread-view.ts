@@ -1,4 +1,6 @@
 import { counted, formatCount } from "../../base/format.ts"
+import type { PrimaryRange } from "../../model/ranges.ts"
+import type { LackedHistory } from "../../storage/operations/rereads.ts"
 import { mayHaveOtherId, type UnknownMatch, type Withheld } from "../../storage/operations/withheld-matches.ts"
 import type { Reread, RereadFindings } from "../../storage/storage.ts"
 
@@ -121,6 +123,26 @@ const notesOf = ({ obstacles }: Withheld): ReadonlyArray<string> => [
   ),
 ]
 
+export const blocksText = ({ from, to }: PrimaryRange): string =>
+  from === to ? `block ${from}` : `blocks ${from} to ${to}`
+
+/** Says what added actions lack, and how to give it to them. */
+export const lackedText = ({ actions, ...blocks }: LackedHistory): string => {
+  const names = actions.map((name) => `"${name}"`).join(", ")
+  const subject = actions.length === 1 ? `action ${names} was` : `actions ${names} were`
+  return (
+    `${subject} added after other actions had got matches of ${blocksText(blocks)}, and a backfill never sends a match ` +
+    "to the actions again. To fill a table with those matches, read them with `Feed.batches`. To credit them with an " +
+    "`Action.whileStanding`, run `blockwatcher actions repair ACTION MATCH...`"
+  )
+}
+
+/** Reports what added actions still lack. That is a problem if the backfill has delivered nothing, and otherwise a note. */
+const lackedAs = (kind: "problem" | "note", { request, state, matches }: Reread): ReadonlyArray<string> => {
+  const isProblem = state === "done" && matches === 0
+  return request?.lacked !== undefined && isProblem === (kind === "problem") ? [lackedText(request.lacked)] : []
+}
+
 export const viewOfReread = (job: Reread): RereadView => ({
   id: job.recheck === null ? job.monitor : job.network,
   state: STATES[job.state],
@@ -134,9 +156,14 @@ export const viewOfReread = (job: Reread): RereadView => ({
   retractions: job.repeats?.retractions ?? 0,
   error: errorOf(job),
   skipped: job.findings.skipped,
-  problems: [...problemsOf(job.withheld), ...repeatProblemsOf(job), ...job.findings.problems],
+  problems: [
+    ...problemsOf(job.withheld),
+    ...repeatProblemsOf(job),
+    ...lackedAs("problem", job),
+    ...job.findings.problems,
+  ],
   unknown: job.withheld.unknown,
   unknownCount: job.withheld.unknownCount,
-  notes: [...notesOf(job.withheld), ...firstSentNotes(job)],
+  notes: [...notesOf(job.withheld), ...lackedAs("note", job), ...firstSentNotes(job)],
   waitingFor: job.state === "running" ? job.findings.waitingFor : null,
 })

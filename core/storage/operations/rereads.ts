@@ -79,6 +79,15 @@ export interface BackfillRequest {
   readonly times?: { readonly fromTime: number | null; readonly toTime: number | null }
   /** The other monitors that their seeds or program no longer defined. */
   readonly leftOver?: ReadonlyArray<string>
+  /** Set if actions lack matches of its range that it cannot give them. */
+  readonly lacked?: LackedHistory
+}
+
+/** The first and last block of matches that went to a monitor's actions before `actions` were added to it. */
+export interface LackedHistory {
+  readonly actions: ReadonlyArray<string>
+  readonly from: number
+  readonly to: number
 }
 
 /** How far a backfill with `again` has repeated what its sinks had got. */
