@@ -75,7 +75,8 @@ describe("the preview of a rewind", () => {
       ])
       assert.isEmpty(yield* warningsAfter(3))
 
-      const { retracted } = yield* resources.previewRewind("test", endOf(1))
+      const { retracted, warnings } = yield* resources.previewRewind("test", endOf(1))
+      assert.match(warnings[0]!.text, /^monitor deleted was deleted: .*, and will not be sent again$/)
       ledger.told.length = 0
       yield* resources.rewindNetwork("test", endOf(1))
       yield* resources.resumeNetwork("test")

@@ -52,22 +52,39 @@ const WORDINGS = {
     `reaches actions, and an action calls a provider: ${matches} will be retracted and may reach ${sinks} again, and their payouts without a key are then parked until you retry or cancel them`,
 } satisfies Record<string, Wording>
 
-const worded = (finding: Finding): RewindWarning => {
+const SET_ASIDE =
+  "payments that no monitor selects any more will be set aside as dead letters, for you to replay or discard"
+
+/** The wordings for a monitor whose former definition reads the blocks again. */
+const PAYMENT_WORDINGS: Partial<Record<RewindCause, Wording>> = {
+  MONITOR_DELETED: (matches, sinks) => `was deleted: ${matches} will be retracted from ${sinks}, and ${SET_ASIDE}`,
+  MONITOR_EDITED: (matches, sinks) => `${WORDINGS.MONITOR_EDITED(matches, sinks)}, while ${SET_ASIDE}`,
+}
+
+const worded = (finding: Finding, settingAside: ReadonlySet<string>): RewindWarning => {
   const { cause, monitor, sinks, matches, from, to } = finding
   const blocks = from === to ? `block ${from}` : `blocks ${from} to ${to}`
   const what = `${matches === null ? "the matches" : counted(matches, "match", "matches")} of ${blocks}`
   const whom = sinks.length === 0 ? "the feed" : `${sinks.length === 1 ? "sink" : "sinks"} ${sinks.join(", ")}`
-  return { ...finding, text: `monitor ${monitor} ${WORDINGS[cause](what, whom)}` }
+  const wording = (settingAside.has(monitor) ? PAYMENT_WORDINGS[cause] : undefined) ?? WORDINGS[cause]
+  return { ...finding, text: `monitor ${monitor} ${wording(what, whom)}` }
 }
 
-/** Joins the findings that differ only in their sinks, and orders them by monitor. */
-export const toWarnings = (findings: ReadonlyArray<Finding>): ReadonlyArray<RewindWarning> =>
+/**
+ * Joins the findings that differ only in their sinks, and orders them by monitor.
+ *
+ * @param settingAside the monitors that have a former definition which sets payments aside
+ */
+export const toWarnings = (
+  findings: ReadonlyArray<Finding>,
+  settingAside: ReadonlySet<string>,
+): ReadonlyArray<RewindWarning> =>
   [
     ...Map.groupBy(findings, ({ monitor, cause, matches, from, to }) =>
       [monitor, cause, matches, from, to].join(),
     ).values(),
   ]
-    .map((same) => worded({ ...same[0]!, sinks: same.flatMap(({ sinks }) => sinks).toSorted() }))
+    .map((same) => worded({ ...same[0]!, sinks: same.flatMap(({ sinks }) => sinks).toSorted() }, settingAside))
     .toSorted((a, b) => a.monitor.localeCompare(b.monitor, "en"))
 
 /** Names the repair that repeats nothing, for someone who rewinds to `to`. `program` is how they run our commands. */

@@ -198,6 +198,7 @@ export const makeRewindPreview = Effect.fnUntraced(function* (backtests: Backtes
     const rewind = { network, to, pruned, marks, committed, hasChangingCalls: yield* storage.hasChangingCalls() }
     const { retracted, findings } = yield* ofStored(rewind)
     const others = [...ofPruned(rewind), ...(yield* ofNewerMonitors(rewind, countWithin)), ...ofLists(rewind)]
-    return { retracted, warnings: toWarnings([...findings, ...others]) } satisfies RewindPreview
+    const settingAside = new Set((yield* storage.allEndedDefinitions(network)).map(({ definition }) => definition.id))
+    return { retracted, warnings: toWarnings([...findings, ...others], settingAside) } satisfies RewindPreview
   })
 })

@@ -10,11 +10,16 @@ import { NetworkType } from "./refs.ts"
 const RewindCauseType = builder.enumType("RewindCause", {
   description: "Why a rewind would leave sinks with other matches than they have now, or repeat what actions did.",
   values: {
-    MONITOR_DELETED: { description: "The monitor is deleted, so its matches do not return." },
+    MONITOR_DELETED: {
+      description: "The monitor is deleted, so its matches do not return. A ledger's payments are set aside.",
+    },
     MONITOR_DISABLED: { description: "The monitor is disabled, so its matches do not return." },
     MONITOR_MOVED: { description: "The monitor watches another network, so its matches do not return." },
     MONITOR_INVALID: { description: "The monitor cannot run, so its matches do not return." },
-    MONITOR_EDITED: { description: "Its selector, predicate or gate has changed, so its matches may not return." },
+    MONITOR_EDITED: {
+      description:
+        "Its selector, predicate or gate has changed, so its matches may not return. A ledger's payments that do not are set aside.",
+    },
     SINK_REMOVED: { description: "The monitor and its routes do not name the sink, so it only gets retractions." },
     SINK_ADDED: { description: "The sink gets old matches that it never had." },
     BEFORE_EFFECTIVE_FROM: { description: "The monitor reads blocks from before it took effect." },

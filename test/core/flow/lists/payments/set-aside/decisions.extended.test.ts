@@ -1,6 +1,7 @@
 /* What an operator can do with a payment that is set aside, and what a reorg, a rewind or a backfill then does to it. */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
+import { endOf } from "../../../../../../core/model/cursor.ts"
 import { addressOf } from "../../../../../../server/devnet/simulated/transfer.ts"
 import { waitFor, waitUntil } from "../../../../../support/wait.ts"
 import { onNewPostgres } from "../../../../storage/backup/databases.ts"
@@ -355,6 +356,12 @@ describe("after a rewind, a payment of a dropped token", () => {
       yield* server.settled
       yield* change === "an edit" ? server.putMonitor(depositsTo("customers")) : server.deleteMonitor("customers")
       yield* server.settled
+      const { warnings } = yield* server.previewRewind("eth", endOf(1))
+      assert.match(
+        warnings[0]!.text,
+        /^monitor customers .* payments that no monitor selects any more will be set aside/,
+      )
+      assert.notInclude(warnings[0]!.text, "will not be sent again")
       yield* server.rewind
       assert.deepStrictEqual(yield* server.settled, DROPPED)
       yield* server.send(100)
