@@ -1,5 +1,6 @@
 /* What the command `dead-letters` needs for payments that are set aside. */
-import { Effect, Option } from "effect"
+import { Effect, Option, Stream } from "effect"
+import { readAddress } from "../client/address.ts"
 import { CommandFailed } from "../client/command-failed.ts"
 import { send } from "../client/command.ts"
 import { operation, type ResultOf } from "../client/operation.ts"
@@ -51,18 +52,46 @@ export const readPayments = Effect.fnUntraced(function* (
 /** No dead letter's id has this form. */
 export const isPaymentId = (id: string): boolean => /^[\da-f]{64}$/i.test(id)
 
+const NETWORKS = operation(`{ networks { id } }`)
+
+const RECORDS = operation(
+  `subscription ($network: ID!) { setAsidePayments(network: $network) { paymentId monitor state } }`,
+)
+
+/** Why a payment has no dead letter. */
+const whyNotSetAside = Effect.fnUntraced(function* (url: Option.Option<string>, id: string) {
+  const address = yield* readAddress(url)
+  // Loaded lazily to keep --help fast.
+  const { ask, follow } = yield* Effect.promise(() => import("../client/ask.ts"))
+  const { networks } = yield* ask(address, NETWORKS, {})
+  const decisions = yield* Stream.fromIterable(networks).pipe(
+    Stream.flatMap((network) => follow(address, RECORDS, { network: network.id })),
+    Stream.map(({ setAsidePayments: record }) => record),
+    Stream.filter(({ paymentId, state }) => paymentId === id && state !== "WAITING"),
+    Stream.map(({ monitor, state }) => `${state.toLowerCase()} for ${monitor}`),
+    Stream.runCollect,
+  )
+  return decisions.length === 0
+    ? "no payment with this id is set aside"
+    : `this payment was already ${decisions.join(", and ")}`
+})
+
 /** The dead letter that an id names. A payment's id must be set aside for just one monitor, or it would not say who gets it. */
-export const letterOf = (id: string, payments: ReadonlyArray<AsidePayment>): Effect.Effect<string, CommandFailed> => {
-  if (!isPaymentId(id)) return Effect.succeed(id)
+export const letterOf = Effect.fnUntraced(function* (
+  url: Option.Option<string>,
+  id: string,
+  payments: ReadonlyArray<AsidePayment>,
+) {
+  if (!isPaymentId(id)) return id
   const named = payments.filter(({ paymentId }) => paymentId === id.toLowerCase())
-  if (named.length === 1) return Effect.succeed(named[0]!.letters[0]!)
+  if (named.length === 1) return named[0]!.letters[0]!
   const choices = named.map(({ monitor, letters }) => `${letters[0]} for ${monitor}`).join(", or ")
   const reason =
     named.length === 0
-      ? "no payment with this id is set aside"
+      ? yield* whyNotSetAside(url, id.toLowerCase())
       : `it is set aside for several monitors, so give a dead letter's id: ${choices}`
-  return Effect.fail(new CommandFailed({ reason }))
-}
+  return yield* new CommandFailed({ reason })
+})
 
 export const paymentText = ({ amount, asset, sender, recipient }: Facts): string =>
   `${amount ?? "an unknown amount"} (${asset ?? "native token"})${sender === null ? "" : ` from ${sender}`} to ${recipient}`

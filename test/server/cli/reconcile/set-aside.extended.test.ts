@@ -90,6 +90,8 @@ describe("a payment that is set aside", () => {
 
       assert.isNull((yield* run(service, `dead-letters replay ${first}`)).failure)
       assert.deepStrictEqual(yield* setAsideIds(service, 1), [second])
+      for (const command of ["replay", "discard"])
+        assert.include((yield* run(service, `dead-letters ${command} ${first}`)).output, `already sent for ${MONITOR}`)
       assert.isNull((yield* run(service, `dead-letters replay --recipient ${addressOf(BOB)}`)).failure)
       yield* waitFor("both are credited", service.table, ({ length }) => length === 3)
       yield* service.settle
@@ -107,6 +109,7 @@ describe("a payment that is set aside", () => {
       assert.isNull(failure)
       assert.match(output, /discarding 20 .* for all ledgers of .*\n.*never credited/)
       assert.match(yield* explanation(service, 4), /It was then discarded/)
+      assert.include((yield* run(service, `dead-letters replay ${first}`)).output, `already discarded for ${MONITOR}`)
       yield* assertReports(service, ["discarded 20", "set_aside 300"])
       yield* service.close
 
