@@ -181,8 +181,10 @@ export const makeQueries = (sources: ProcessParts): InternalQueries => {
     const eventTypes = new Set(subscribed.length > 0 ? subscribed : yield* typesDeliveredTo(name))
     const now = yield* Clock.currentTimeMillis
     const elsewhere = releases.some(({ process }) => isCurrent(process, now))
+    const formerMonitors = registry.formerMonitorsOf(name)
     return {
       ...declarationOf(name),
+      ...(formerMonitors.length > 0 && { formerMonitors }),
       elsewhere,
       ...(elsewhere && releases.every(({ process }) => process.state !== "running") && { stopped: true }),
       ...(all[0]!.retired.has(name) && { retired: true }),

@@ -113,6 +113,8 @@ export interface KnownAction extends Omit<ActionView, "counts"> {
   readonly stopped?: true
   /** Set if it is retired, and so gets no events. */
   readonly retired?: true
+  /** Set if a declared action once subscribed to other monitors, which may be deleted. */
+  readonly formerMonitors?: ReadonlyArray<string>
   /** The types that it gets in any process. If no process has it, those of its newest deliveries. */
   readonly eventTypes: ReadonlyArray<string>
 }

@@ -29,6 +29,8 @@ export interface Registry {
   readonly subscribed: (action: string, type: string) => Subscribed | undefined
   /** All names of an action, the declared one first. */
   readonly namesOf: (action: string) => ReadonlyArray<string>
+  /** The monitors that an action once subscribed to. */
+  readonly formerMonitorsOf: (action: string) => ReadonlyArray<string>
   /** Takes the names that other processes have given to the actions. So `pay` finishes the work of a withdrawn `payout`. */
   readonly learnNames: (subscriptions: Subscriptions) => void
 }
@@ -118,6 +120,7 @@ export const makeRegistry = (
     subscribers: (type) => subscribers.get(type)?.map(({ name }) => name) ?? [],
     subscribed: (action, type) => readers.get(actions.get(action)!)?.get(type),
     namesOf: (action) => names.get(actions.get(action)!)!,
+    formerMonitorsOf: (action) => former.flatMap((one) => (one.action === actions.get(action) ? one.monitor : [])),
     learnNames,
   }
 }

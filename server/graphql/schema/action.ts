@@ -69,6 +69,11 @@ const ActionType = builder.objectRef<Shown>("Action").implement({
       description: "The events that it receives in this process.",
       resolve: ({ subscriptions }) => [...subscriptions],
     }),
+    formerMonitors: t.idList({
+      description:
+        "The monitors that it once subscribed to, which may be deleted. Empty unless this process declares it.",
+      resolve: ({ formerMonitors = [] }) => [...formerMonitors],
+    }),
     counts: t.field({
       type: [ActionDeliveryCountType],
       description: "Its deliveries by store and state. Zero counts are omitted.",

@@ -23,7 +23,7 @@ import type { Evidence, Sides } from "./evidence.ts"
 import type { Entry } from "./ledger.ts"
 import { idsOf, indexBy, pair, type Pairing, type Payment, paymentsOf } from "./pairing.ts"
 import { judgePayments, mayHaveSides } from "./payments.ts"
-import { judgeUnselected } from "./set-aside.ts"
+import { isOfLedger, judgeUnselected } from "./set-aside.ts"
 import type { Setting } from "./setting.ts"
 import { judgeSurplus } from "./surplus.ts"
 import type { Judged } from "./verdict.ts"
@@ -77,12 +77,13 @@ export const compare = Effect.fnUntraced(function* (setting: Setting, sides: Sid
   // The progress is read first, so that a block never counts as read while its matches are missing.
   const progress = yield* readProgress(setting)
   const records = yield* readSetAside(setting)
-  const setAside = Map.groupBy(records, ({ paymentId }) => paymentId)
   const storedMatches = yield* readStored(setting, [
     ...blocksToRead(setting, sides, payments, firstPairing),
     ...records.flatMap(({ block, state }) => (state !== "SENT" && isWithin(sides.range, block) ? [block] : [])),
   ])
   const stored = indexStored(storedMatches)
+  const ownRecords = records.filter((record) => isOfLedger(record, setting, stored))
+  const setAside = Map.groupBy(ownRecords, ({ paymentId }) => paymentId)
   // Only the surplus needs this index, so a sound ledger does not pay for it.
   const appliedMatches = hasSurplus && applied !== null ? applied.entries.map(({ facts }) => facts!) : []
   const appliedById = indexBy(appliedMatches, idsOf)

@@ -47,7 +47,12 @@ const atSink = ({ deliveries, retracted }: Item, sink: string, backlogSince: num
   return delivery.isSetAside ? { state: "set_aside" } : { state: "dead_letter", id: delivery.deadLetter }
 }
 
-const atAction = (item: Item, names: ReadonlyArray<string>, backlogSince: number | null): Delivery => {
+const atAction = (
+  item: Item,
+  monitor: string,
+  { names, actionMonitors }: Setting,
+  backlogSince: number | null,
+): Delivery => {
   const run = item.deliveries
     .flatMap(({ actions }) => actions ?? [])
     .findLast((one) => names.includes(one.action) && one.kind === (item.retracted ? "RETRACTED" : "MATCH"))
@@ -66,7 +71,9 @@ const atAction = (item: Item, names: ReadonlyArray<string>, backlogSince: number
     case "CANCELLED":
       return { state: "cancelled" }
     case undefined: {
-      const earlier = [...names.map(recipientOfAction), OUTBOX_SINK].map((sink) => atSink(item, sink, backlogSince))
+      // All actions share that sink, so only the monitor shows whom a delivery to it is for.
+      const shared = actionMonitors.has(monitor) ? [OUTBOX_SINK] : []
+      const earlier = [...names.map(recipientOfAction), ...shared].map((sink) => atSink(item, sink, backlogSince))
       return earlier.find(({ state }) => ["waiting", "dead_letter", "set_aside"].includes(state)) ?? { state: "none" }
     }
   }
@@ -84,23 +91,27 @@ export const readProgress = Effect.fnUntraced(function* ({ server, network: id }
   return { isStuck: network.state === "FAILED" || network.isLate || isIdle, checkpoint: Number(cursor.primary) }
 })
 
-export const readStored = Effect.fnUntraced(function* (
-  { server, network, ledger, names }: Setting,
-  all: ReadonlyArray<number | null>,
-) {
+export const readStored = Effect.fnUntraced(function* (setting: Setting, all: ReadonlyArray<number | null>) {
+  const { server, network, ledger } = setting
   if (all.length === 0) return []
   const { sinks } = yield* ask(server, BACKLOGS, {})
   const oldest = sinks.find(({ id }) => id === (ledger.kind === "sink" ? ledger.name : OUTBOX_SINK))?.oldestWaitingAt
   const backlogSince = oldest ? Date.parse(oldest) : null
   return yield* Stream.fromIterable(Arr.chunksOf(new Set(all.filter((block) => block !== null)), 1000)).pipe(
     Stream.flatMap((blocks) => follow(server, STORED, { network, blocks })),
-    Stream.map(({ storedMatches: item }): Stored => ({
-      ...factsOf(JSON.parse(item.payload) as Match),
-      block: Number(item.block),
-      payload: item.payload,
-      retracted: item.retracted,
-      delivery: ledger.kind === "sink" ? atSink(item, ledger.name, backlogSince) : atAction(item, names, backlogSince),
-    })),
+    Stream.map(({ storedMatches: item }): Stored => {
+      const facts = factsOf(JSON.parse(item.payload) as Match)
+      return {
+        ...facts,
+        block: Number(item.block),
+        payload: item.payload,
+        retracted: item.retracted,
+        delivery:
+          ledger.kind === "sink"
+            ? atSink(item, ledger.name, backlogSince)
+            : atAction(item, facts.monitor, setting, backlogSince),
+      }
+    }),
     Stream.runCollect,
   )
 })

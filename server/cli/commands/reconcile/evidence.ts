@@ -41,7 +41,7 @@ export interface Evidence extends Sides, Pairing {
   readonly isStuck: boolean
   /** The stored matches of the blocks that differ, by their ids and those of their payments. */
   readonly stored: ReadonlyMap<string | null, ReadonlyArray<Stored>>
-  /** The records of the network's payments that are or were set aside, by the ids of those payments. */
+  /** The records of the ledger's payments that are or were set aside, by the ids of those payments. */
   readonly setAside: ReadonlyMap<string, ReadonlyArray<AsideRecord>>
   /** The applied matches, by the same ids. It is empty if the first pairing has left no entry over. */
   readonly appliedById: ReadonlyMap<string | null, ReadonlyArray<MatchFacts>>

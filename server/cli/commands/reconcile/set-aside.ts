@@ -8,7 +8,16 @@ import type { Evidence } from "./evidence.ts"
 import type { Setting } from "./setting.ts"
 import type { Difference, Judged, SetAside } from "./verdict.ts"
 
-/** The verdict that a payment's records give, or null if it was sent or has none. Those of the ledger's own monitors decide. */
+/** Whether a record is of a monitor that reaches the ledger, or once did. */
+export const isOfLedger = ({ monitor, match }: AsideRecord, setting: Setting, stored: Evidence["stored"]): boolean => {
+  if (setting.ledger.kind === "action") return setting.actionMonitors.has(monitor)
+  if (setting.monitors.includes(monitor)) return true
+  const delivery = stored.get(match)?.[0]?.delivery
+  // Without its match, a deleted monitor may have been this sink's, and a discarded payment must not be called missing.
+  return delivery === undefined ? !setting.allMonitors.has(monitor) : delivery.state !== "none"
+}
+
+/** The verdict that a payment's records give, or null if it was sent or has none. Those of the ledger's current monitors decide. */
 const verdictOf = (records: ReadonlyArray<AsideRecord>, { monitors }: Setting): SetAside | null => {
   const own = records.filter(({ monitor }) => monitors.includes(monitor))
   const deciding = own.length > 0 ? own : records
@@ -43,7 +52,7 @@ export const judgeUnselected = (evidence: Evidence): ReadonlyArray<Judged> => {
   return [...setAside].flatMap(([id, records]): ReadonlyArray<Judged> => {
     if (known.has(id) || records.some(({ match }) => known.has(match))) return []
     const matches = stored.get(id) ?? []
-    // Only its dead letter shows that no reorg has removed a waiting payment, and which ledger a deleted monitor had.
+    // Only its dead letter shows that no reorg has removed a waiting payment, and that this ledger still waited for it.
     const own = records.filter(({ state, monitor, match }) =>
       state === "WAITING"
         ? matches.some((one) => one.match === match && one.delivery.state === "set_aside")

@@ -1,8 +1,9 @@
 /* Turns verdicts into the report. */
-import { counted } from "../../../../core/base/format.ts"
+import { counted, formatCount } from "../../../../core/base/format.ts"
 import type { Transfer } from "../../../../core/model/match-facts.ts"
 import type { Scan } from "./chain.ts"
 import type { Comparison } from "./compare.ts"
+import type { Entry } from "./ledger.ts"
 import { normal } from "./pairing.ts"
 import { prescribe } from "./remedies.ts"
 import type { Finding, Report, Total, UncheckedCredit } from "./report.ts"
@@ -58,11 +59,14 @@ const totalsOf = (judged: ReadonlyArray<Judged>): ReadonlyArray<Total> => {
   })).toSorted((a, b) => (a.asset ?? "").localeCompare(b.asset ?? ""))
 }
 
+/** The id under which the ledger has an entry. */
+const bookedIdOf = ({ id, line, facts }: Entry): string => (line === undefined ? (facts?.paymentId ?? id) : id)
+
 const creditOf = ({ withPayments }: Setting, judged: Judged<Difference | Unchecked | SetAside>): UncheckedCredit => {
   const { payment, entry, verdict } = judged
   const { address = null, asset = UNKNOWN_ASSET, amount = null } = bookedOf(judged)
   const match = entry?.facts ?? ("toFind" in verdict ? verdict.toFind : undefined) ?? payment?.matches[0]
-  const ofEntry = entry?.line === undefined ? (entry?.facts?.paymentId ?? entry?.id) : entry.id
+  const ofEntry = entry && bookedIdOf(entry)
   const details = [
     entry?.line === undefined ? [] : `line ${entry.line}`,
     entry?.formerName ? `applied as "${entry.formerName}"` : [],
@@ -88,6 +92,18 @@ const findingOf = (setting: Setting, judged: Judged<Difference>): Finding => ({
 /** Whether nothing speaks against an entry or a payment. */
 const passes = ({ verdict }: Judged): boolean => verdict.kind === "right" || verdict.kind === "unchecked"
 
+/** The most credits that a note names. */
+const MAX_NAMED = 3
+
+const firstCreditsOf = (entries: ReadonlyArray<Entry>): string => {
+  const named = entries
+    .toSorted((a, b) => (a.block ?? 0) - (b.block ?? 0))
+    .slice(0, MAX_NAMED)
+    .map((entry) => `${bookedIdOf(entry)}${entry.block === null ? "" : ` in block ${entry.block}`}`)
+  const more = entries.length - MAX_NAMED
+  return [...named, ...(more > 0 ? [`and ${formatCount(more)} more`] : [])].join(", ")
+}
+
 function* notesOf(setting: Setting, { to, problems, unread }: Scan, { judged, checkpoint }: Comparison) {
   yield* problems.filter((problem) => !unread.some(({ reason }) => reason === problem))
   for (const monitor of setting.disabled) yield `Monitor "${monitor}" is disabled, but its payments count.`
@@ -105,12 +121,14 @@ function* notesOf(setting: Setting, { to, problems, unread }: Scan, { judged, ch
   const pruned = right.filter(({ wasSent, entry }) => wasSent && entry!.facts === undefined).length
   if (pruned > 0)
     yield `${counted(pruned, "row is", "rows are")} of payments that were set aside and sent, and whose matches are pruned. Their amounts are not compared, and count in no total.`
-  const earlier = right.filter(({ payment, wasSent }) => payment === undefined && !wasSent).length
-  if (earlier > 0)
+  const earlier = right.filter(({ payment, wasSent }) => payment === undefined && !wasSent).map(({ entry }) => entry!)
+  if (earlier.length > 0)
     yield (
-      `${counted(earlier, "credit")} would not be matched today. If a list has lost addresses, put them back, because their missing payments are not found. ` +
+      `${counted(earlier.length, "credit")} would not be matched today: ${firstCreditsOf(earlier)}. ` +
+      "That is expected if you have since dropped a token, raised a minimum or otherwise narrowed a monitor. " +
+      "If a list has lost addresses by mistake, put them back, because their missing payments are not found. " +
       "If you have listed one of your own addresses late, as after a restore, its transfers may have been credited as deposits. " +
-      "A rewind reverts those, but also every good deposit that no longer matches, so first put lost addresses back and try it with --dry-run."
+      "A rewind reverts those, but also every good deposit that no longer matches, so first try it with --dry-run."
     )
   for (const name of new Set(right.flatMap(({ entry }) => entry?.formerName ?? [])))
     yield `What "${name}" has applied counts as this action's, as after a rename. To be sure, compare your table with --rows.`

@@ -73,7 +73,7 @@ export const brief = ({ findings }: Report) => findings.map(({ kind, cause, amou
 
 export interface Deployment {
   readonly on: ReadonlyArray<TypedMonitor>
-  /** The monitors of another ledger, which books nothing. */
+  /** The monitors of another action and another sink, which book nothing. */
   readonly others?: ReadonlyArray<TypedMonitor>
   readonly name?: string
   readonly formerly?: ReadonlyArray<string>
@@ -165,6 +165,9 @@ export const makeService = Effect.fnUntraced(function* (
       on: [on[0]!, ...on.slice(1)],
       run: async ({ event }) => void notified.push(event.id),
     })
+    const otherActions = others
+      ? [Action.make({ name: "other", confirmations: 0, on: [others[0]!, ...others.slice(1)], run: async () => {} })]
+      : []
     const sink = functionSink({
       id: "ledger",
       on,
@@ -183,7 +186,7 @@ export const makeService = Effect.fnUntraced(function* (
     const storage = Context.get(yield* Layer.build(layer), Storage)
     const runtime = yield* runOver(storage, {
       plugins: plugin === undefined ? [evmRpc, bitcoinRpc, solanaRpc] : [plugin],
-      actions: withoutCredit ? [notify] : [isPlain ? plain : credit, notify],
+      actions: withoutCredit ? [notify] : [isPlain ? plain : credit, notify, ...otherActions],
       eventStore: EventStore.layer(orm).pipe(Layer.orDie),
       prune: true,
       settings: {

@@ -7,7 +7,7 @@ import { addressOf } from "../../../../server/devnet/simulated/transfer.ts"
 import { lettersIn } from "../../../support/dead-letters.ts"
 import { waitForCheckpoint } from "../../../support/network.ts"
 import { waitFor } from "../../../support/wait.ts"
-import { BOB, brief, type Deployment, makeEvmService, monitorsOf, PAYER, runCommand, TOKEN } from "./service.ts"
+import { ALICE, BOB, brief, type Deployment, makeEvmService, monitorsOf, PAYER, runCommand, TOKEN } from "./service.ts"
 
 const on = monitorsOf(true)
 const MONITOR = on[0]!.id
@@ -173,6 +173,83 @@ describe("a payment that is set aside", () => {
         assert.deepStrictEqual(brief(wrong), ["wrong wrong 20"])
         assert.match(yield* explanation(service, 2), /It was then discarded/)
       }),
+  )
+})
+
+describe("reconcile, beside another ledger,", () => {
+  const others = evmDeposits({ network: "net", list: "company", tokens: [addressOf(TOKEN)], coin: false })
+
+  /** Bob's address is removed from the other ledger's list, and then paid 20. */
+  const afterTheirLatePayment = Effect.gen(function* () {
+    const { deploy, pay, chain } = yield* makeEvmService
+    const lists = [{ id: "company", values: [addressOf(BOB)] }]
+    const service = yield* deploy({ on, others, listed: [addressOf(ALICE)], lists })
+    yield* service.resources.changeList("company", { remove: [addressOf(BOB)] })
+    chain.mine(2)
+    yield* service.settle
+    pay([20], BOB)
+    yield* setAsideIds(service, 1)
+    return service
+  })
+
+  it.live("leaves out what is set aside for that ledger, also after its monitor is deleted", () =>
+    Effect.gen(function* () {
+      const service = yield* afterTheirLatePayment
+      yield* assertReports(service, [])
+      yield* service.resources.deleteMonitor(others[0]!.id)
+      yield* assertReports(service, [])
+    }),
+  )
+
+  it.live("does not excuse a payment by that ledger's record, and its repair leaves the decision to the operator", () =>
+    Effect.gen(function* () {
+      const service = yield* afterTheirLatePayment
+      yield* service.resources.changeList("customers", { add: [addressOf(BOB)] })
+      for (const what of LEDGERS)
+        assert.deepStrictEqual(brief(yield* service.check(what)), ["missing unlisted 20"], what)
+      for (const what of ["action", "sink"] as const) {
+        const { remedies } = yield* service.check(what)
+        for (const command of remedies.flatMap(({ commands }) => commands)) yield* runCommand(command)
+      }
+      yield* service.settle
+      yield* assertReports(service, ["set_aside 20"])
+    }),
+  )
+})
+
+describe("reconcile, after a change of the ledger's monitor,", () => {
+  it.live("names the first credits that it would not match, and expects those of a raised minimum", () =>
+    Effect.gen(function* () {
+      const { deploy, pay } = yield* makeEvmService
+      pay([2, 3, 4])
+      const { resources, check, table } = yield* deploy({ on })
+      yield* resources.updateMonitor({ id: MONITOR, predicate: "has(payment) && payment.amount >= 20" })
+      const { id } = (yield* table).find(({ amount }) => amount === "1")!
+      for (const what of LEDGERS) {
+        const notes = (yield* check(what)).notes.join()
+        assert.include(notes, `4 credits would not be matched today: ${id} in block 1, `, what)
+        assert.match(notes, /in block 2, and 1 more\. That is expected if .* raised a minimum/, what)
+      }
+    }),
+  )
+
+  it.live("still lists what a deleted monitor has set aside, if the ledger has another", () =>
+    Effect.gen(function* () {
+      const { service } = yield* afterLatePayments({
+        on: [...on, { ...monitorsOf(true, "net", PAYER)[0]!, id: "second" }],
+      })
+      yield* service.resources.deleteMonitor(MONITOR)
+      yield* assertReports(service, ["set_aside 20", "set_aside 300"])
+    }),
+  )
+
+  it.live("says that the monitor may have been deleted", () =>
+    Effect.gen(function* () {
+      const service = yield* (yield* makeEvmService).deploy({ on })
+      yield* service.resources.deleteMonitor(MONITOR)
+      const { failure } = yield* run(service, "reconcile --network net --action credit --from 1")
+      assert.match(failure!, /check --network and --action.* deleted/)
+    }),
   )
 })
 
