@@ -33,8 +33,8 @@ export interface PaymentDoubt {
   readonly hasMovedOn?: true
   /** Set if its recipient is also known to a list on another network of the chain. */
   readonly isAcrossNetworks?: boolean
-  /** Set if its recipient has come from a list that no running monitor uses any more, and which may have credited it. */
-  readonly isFromFormerList?: true
+  /** Set if one side of its recipient's move had no monitor at some time, so that the other may have credited it. */
+  readonly mayBeOfOtherList?: true
   /** Set if only a definition that has ended selects it. */
   readonly isOfEndedDefinition?: true
   /** Set if a monitor whose match may not be stored, such as one of another network, gives it to a ledger. */

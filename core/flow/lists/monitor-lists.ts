@@ -27,7 +27,7 @@ const minedBlockAt = (primary: number, timeline: Timeline, mustDecide: boolean):
 /** A value of an event for which a list might also give the other answer. */
 interface DoubtedValue extends Pick<
   PaymentDoubt,
-  "code" | "isMoved" | "hasMovedOn" | "isAcrossNetworks" | "isFromFormerList"
+  "code" | "isMoved" | "hasMovedOn" | "isAcrossNetworks" | "mayBeOfOtherList"
 > {
   /** The list, the value's index in it, and its role. */
   readonly key: string
@@ -118,12 +118,27 @@ export class MonitorLists implements ListScope {
     return found
   }
 
-  /** Whether a recipient has come from a list that no running monitor uses, and whose ledger may have this block's payments. */
-  #mayBeOfFormerList(mined: MinedBlock, use: ListUse, text: string, index: number): boolean {
+  /**
+   * Whether the other side of a recipient's move may have this block's payments, although the rules give them to this one.
+   * That is so if one of the two lists had no monitor when the network read the block.
+   */
+  #mayBeOfOtherList(
+    mined: MinedBlock,
+    use: ListUse,
+    text: string,
+    index: number,
+    rivals: ReadonlyArray<Rival>,
+  ): boolean {
+    if (!this.findsFormer || !this.#payments!.setsAside) return false
+    const list = this.#lists.get(use.list)
+    // A backfill cannot tell whether its monitor ran when the network read a block that was unread at the move.
+    const wasUnread = (removal: number) => this.#timeline.heads!.removesFrom(removal) <= this.#primary
+    const hasLeft = this.marks === null && !list.isMember(index) && list.rememberedRemovals(index).some(wasUnread)
+    if (hasLeft && mined.hasMoved(list, index, rivals)) return true
     const former = this.#lists.formerRecipients.get(this.#payments!.network)
-    if (!former?.size || !this.findsFormer || !this.#payments!.setsAside) return false
+    if (!former?.size) return false
     const ids = [...former.keys()].filter((id) => this.#primary <= former.get(id)!)
-    return mined.mayPrecedeMove(this.#lists.get(use.list), index, this.#rivalsOf(use, text, ids))
+    return mined.mayPrecedeMove(list, index, this.#rivalsOf(use, text, ids))
   }
 
   /** Notes a doubt about a value, and returns the answer to go on with. */
@@ -141,8 +156,8 @@ export class MonitorLists implements ListScope {
     const rivals = mined && parties === "recipients" ? this.#rivalsOf(use, text) : []
     const counts = mined ? mined.counts(list, index, rivals) === YES : list.isMemberAt(index, primary, timeline)
     const key = () => `${use.list} ${index} ${parties}`
-    if (counts && mined && parties === "recipients" && this.#mayBeOfFormerList(mined, use, text, index))
-      return this.#doubt(false, { key: key(), code: "list_change_unsure", isMoved: true, isFromFormerList: true })
+    if (counts && mined && parties === "recipients" && this.#mayBeOfOtherList(mined, use, text, index, rivals))
+      return this.#doubt(false, { key: key(), code: "list_change_unsure", isMoved: true, mayBeOfOtherList: true })
     const removals = list.rememberedRemovals(index)
     const { heads } = timeline
     if (heads === undefined || !this.#payments!.setsAside || removals.length + rivals.length === 0) return counts

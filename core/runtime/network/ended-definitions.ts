@@ -106,8 +106,9 @@ const findFormerLists = Effect.gen(function* () {
     for (const list of lists) former.set(list, Math.max(last, former.get(list) ?? -1))
   }
   for (const id of [network, ...catalog.siblingsOf(network)]) {
-    for (const { recipientLists, head } of yield* storage.allEndedDefinitions(id))
-      note(recipientLists, head ?? Infinity)
+    // A head can still rise until the block after it has proven to be later.
+    for (const { recipientLists, next, head } of yield* storage.allEndedDefinitions(id))
+      note(recipientLists, head !== null && next > head + 1 ? head : Infinity)
     for (const monitor of catalog.totals.get(id)?.disabledPayments ?? []) note(recipientListsOf(monitor), Infinity)
   }
   for (const running of catalog.lists.recipientsOn(network).keys()) former.delete(running)

@@ -100,7 +100,7 @@ it("a deposit does not vanish if its monitor is deleted during a rewind", { time
 })
 
 it("moves are judged across deleted monitors, outages, rewinds and restores", { timeout: 300_000 }, async () => {
-  await expectToPass(["--small", "--lists"], [84, 234, 255, 299, 317, 332, 400, 427, 445, 447, 483])
+  await expectToPass(["--small", "--lists"], [84, 234, 255, 299, 317, 332, 357, 400, 427, 445, 447, 459, 483])
 })
 
 it("addresses are removed and moved on a cluster", { tags: ["PostgreSQL"], timeout: 600_000 }, async () => {

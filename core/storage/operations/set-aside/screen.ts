@@ -145,13 +145,13 @@ function* wasCredited(network: string, match: NewMatch, { mayKeep, monitorOf }: 
 
 /** Rule 6. The feed counts only if it is this monitor's ledger too, so that a chat message never replaces a credit. */
 const isLeftToOther = ({ match, ledgers }: Found, delivered: ReadonlyArray<Delivered>, network: string): boolean => {
-  const { code, isAcrossNetworks, isFromFormerList, isDeliveredElsewhere } = match.doubt ?? {}
+  const { code, isAcrossNetworks, mayBeOfOtherList, isDeliveredElsewhere } = match.doubt ?? {}
   const others = delivered.filter(
     (one) => one.id !== match.id && (one.ledgers.length > 0 || ledgers.includes(FEED_LEDGER)),
   )
   // The other side of a move may have credited it before the move.
   if (code === "list_change_unsure")
-    return others.some((one) => isFromFormerList ?? (isAcrossNetworks === true && one.network !== network))
+    return others.some((one) => mayBeOfOtherList ?? (isAcrossNetworks === true && one.network !== network))
   // Here only a delivery to the same ledgers counts. Another monitor may record all transfers, including the user's own,
   // and an operator's decision for other ledgers does not settle what these are owed.
   if (code === "former_sender" || code === undefined)
@@ -260,7 +260,7 @@ export function* screenPayments(
     if (doubt !== undefined && code !== "no_longer_selected" && match.cursor.primary < setsAsideFrom)
       return isHit ? PASS : DROP
     if (doubt === undefined && (yield* wasCredited(network, match, ledgerTerms))) return PASS
-    const isOfOtherList = doubt?.isFromFormerList ?? doubt?.hasMovedOn ?? false
+    const isOfOtherList = doubt?.mayBeOfOtherList ?? doubt?.hasMovedOn ?? false
     if (hasOther || (isOfOtherList && others.some((other) => areRivals(other, { isMoved, recipientLists }))))
       return DROP
     if (code === "no_longer_selected" && isHit && (yield* wasCredited(network, match, ledgerTerms)))

@@ -196,8 +196,9 @@ export class History {
     const ownRemovals = isSafe ? [] : removals.filter((stay) => stay.list === list)
     const reasons = new Set<Code>()
     if (own.length === 0) return reasons
-    // The other list's ledger may have had it before that list lost its monitors.
-    if (stays.some((stay) => stay.list !== list && stay.ended !== null && !this.#hasKeptMonitors(stay.list, mined)))
+    // Either side of a move may have had it, if the old list has been without monitors.
+    const hasMoved = stays.some((stay) => stay.list !== list)
+    if (hasMoved && stays.some((stay) => stay.ended !== null && !this.#hasKeptMonitors(stay.list, mined)))
       reasons.add("list_change_unsure")
     if (isUnsure || ownRemovals.some(({ began }) => !isAfter(mined, began))) reasons.add("list_change_unsure")
     // A block that a move gives to the other list is also after this one's part of the stay.
