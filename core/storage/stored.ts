@@ -110,6 +110,8 @@ export interface EndingDefinition {
   readonly ledgers: ReadonlyArray<string>
   /** The ids of its lists of recipients. */
   readonly recipientLists: ReadonlyArray<string>
+  /** The primary of its first event that waits for a slow read. The network has passed that, but has not matched it. */
+  readonly firstWaiting?: number | undefined
 }
 
 /**

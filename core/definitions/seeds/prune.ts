@@ -5,7 +5,7 @@ import { OUTBOX_SINK } from "../../storage/events.ts"
 import type { Rule } from "../catalog/routing.ts"
 import { storedIds } from "../catalog/stored-definitions.ts"
 import type { CheckedSet, CurrentDefinitions } from "../check/definitions.ts"
-import { listsInUseBy, mayUseList, usersAmong } from "../check/lists.ts"
+import { mayUseList, usersAmong } from "../check/lists.ts"
 import { peersOf } from "../check/peers.ts"
 import { isHostDefinition } from "../sinks/host-sink.ts"
 import { paymentLedgersOf } from "../warnings/ledgers.ts"
@@ -49,11 +49,12 @@ export const prunedBy = (
   const { catalog, sinks } = current
   const seeded = new Map(seeds.filter(({ kind }) => kind === "monitor").map((seed) => [idOf(seed), seed.input]))
   const ledgers = [...(prune || pruneLists ? catalog.monitors.values() : [])]
-    .filter((entry) => entry.stored.definition.enabled && paymentLedgersOf(current, entry).length > 0)
+    .filter((entry) => paymentLedgersOf(current, entry).length > 0)
     .map((entry) => ({ entry, seed: seeded.get(entry.stored.definition.id) }))
   const losesList = (list: string) =>
     ledgers.some(
-      ({ entry, seed }) => listsInUseBy(entry).has(list) && (seed === undefined ? prune : !mayUseList(seed, list)),
+      ({ entry, seed }) =>
+        mayUseList(entry.stored.definition, list) && (seed === undefined ? prune : !mayUseList(seed, list)),
     )
   const losesMonitor = (network: string) =>
     ledgers.some(({ entry, seed }) => seed === undefined && entry.stored.definition.network === network)

@@ -65,7 +65,7 @@ export const makeWriter = Effect.fnUntraced(function* (parts: EngineParts) {
   /** Stores a change with its audit rows. The caller then applies it. Call it within `exclusively`. */
   const commit = Effect.fnUntraced(function* (changes: ResourceChanges) {
     const audit = yield* rowsOfChange(parts, changes, requester)
-    const endingDefinitions = definitionsEndedBy(parts, changes)
+    const endingDefinitions = yield* definitionsEndedBy(parts, changes)
     const stamps = { basedOn: known.stamp, next: crypto.randomUUID() }
     const version = yield* storage.change({ ...changes, endingDefinitions, audit, basedOn: known.version, stamps })
     if (requester.operation !== null && audit.length > 0) requester.operation.isCommitted = true

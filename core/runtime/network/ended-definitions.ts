@@ -10,7 +10,7 @@
  *
  * Invariant: progress is stored after the matches, so a crash repeats a step and skips nothing.
  */
-import { Clock, Effect, Latch, Result } from "effect"
+import { Clock, Effect, Latch, Result, Struct } from "effect"
 import { paymentIdOf } from "../../model/sink-event.ts"
 import { backoff } from "../../base/backoff.ts"
 import { pluginOfNetwork } from "../../definitions/catalog/network-plugin.ts"
@@ -28,7 +28,8 @@ import type { SourceBatch } from "../../plugin/contract/source.ts"
 import { Plugins } from "../../plugin/registry.ts"
 import { makeTrouble } from "../../plugin/trouble.ts"
 import { HEAD_WAIT_MS } from "../../storage/operations/lists.ts"
-import { ENDED_STEP, type EndedDefinition } from "../../storage/operations/set-aside/ended-definitions.ts"
+import { ENDED_STEP, type EndedDefinition, finishedAt } from "../../storage/operations/set-aside/ended-definitions.ts"
+import type { NewMatch } from "../../storage/storage.ts"
 import { askHead, timeOfBlock, wasMinedBefore } from "./head-at-change.ts"
 import { lastWhole } from "./lag/reports.ts"
 import type { RunningSource } from "./network-condition.ts"
@@ -42,20 +43,48 @@ const MAX_BACKOFF_MS = 10_000
 /** How often a definition looks again while it waits for other reads of its blocks, as by another network. */
 const OTHERS_POLL = "1 second"
 
-/** Reads committed blocks with an ended definition, and commits its payments with a doubt. */
-const readBlocks = Effect.fnUntraced(function* (running: RunningSource, ended: EndedDefinition, range: PrimaryRange) {
-  const supervised = yield* SupervisedNetwork
-  const { network, catalog } = supervised
-  const { id } = ended.definition
+/** Reads committed blocks with a definition, and gives `take` the payments that it finds in each batch. */
+const findPayments = Effect.fnUntraced(function* <E, R>(
+  running: RunningSource,
+  { definition, revision }: Pick<EndedDefinition, "definition" | "revision">,
+  range: PrimaryRange,
+  take: (matches: ReadonlyArray<NewMatch>, batch: SourceBatch) => Effect.Effect<unknown, E, R>,
+) {
+  const { network, catalog } = yield* SupervisedNetwork
   const plugin = pluginOfNetwork(yield* Plugins, catalog.networks.get(network)!.definition)
   if (plugin?.resumable === false) return
   const lists = new MonitorLists(catalog.lists, network)
-  const active = plugin && compileMonitor(plugin, ended.definition, lists, ended.revision)
+  const active = plugin && compileMonitor(plugin, definition, lists, revision)
   if (active === undefined || Result.isFailure(active))
     return yield* new SourceUnavailable({ reason: active ? problemsText(active.failure) : "its plugin is not loaded" })
-  const monitors = new Map([[id, active.success.compiled]])
-  const current = catalog.monitors.get(id)
-  const now = current?.stored.definition.network === network ? paymentLedgersOf(supervised, current) : []
+  // It would be read as empty, and so hide the payments.
+  const deleted = lists.uses.find(({ list }) => !catalog.lists.all.has(list))
+  if (deleted !== undefined) return yield* new SourceUnavailable({ reason: `list "${deleted.list}" is deleted` })
+
+  const monitors = new Map([[definition.id, active.success.compiled]])
+  const interests = { version: running.interests().version, interests: [interestOf(active.success)] }
+  yield* readPastBlocks(
+    running,
+    range,
+    interests,
+    Effect.fnUntraced(function* (batch) {
+      const reason = batch.pending?.get(definition.id) ?? batch.skipped?.[0]?.reason
+      if (reason !== undefined) return yield* new SourceUnavailable({ reason })
+      const { matches } = matchEvents(network, monitors, () => [], batch.events, null)
+      yield* take(
+        matches.filter(({ payload, doubt }) => paymentIdOf(payload) !== undefined && !doubt?.hasMovedOn),
+        batch,
+      )
+    }),
+  )
+})
+
+/** Reads committed blocks with an ended definition, and commits its payments with a doubt. */
+const readBlocks = Effect.fnUntraced(function* (running: RunningSource, ended: EndedDefinition, range: PrimaryRange) {
+  const supervised = yield* SupervisedNetwork
+  const entry = supervised.catalog.monitors.get(ended.definition.id)
+  const current = entry?.stored.definition.network === supervised.network ? entry : undefined
+  const now = current === undefined ? [] : paymentLedgersOf(supervised, current)
   const ledgers = now.length > 0 ? now : ended.ledgers
   const doubt: PaymentDoubt = {
     code: "no_longer_selected",
@@ -64,21 +93,28 @@ const readBlocks = Effect.fnUntraced(function* (running: RunningSource, ended: E
     isOfEndedDefinition: true,
   }
 
-  const take = Effect.fnUntraced(function* (batch: SourceBatch) {
-    const reason = batch.pending?.get(id) ?? batch.skipped?.[0]?.reason
-    if (reason !== undefined) return yield* new SourceUnavailable({ reason })
+  // No definition has read the blocks of a disabled monitor. What it still selects is left to the backfill that its fault names.
+  const stillSelected = new Set<string | undefined>()
+  if (!ended.definition.enabled && now.length > 0) {
+    const { definition, matchRevision: revision } = current!.stored
+    yield* findPayments(running, { definition, revision }, range, (matches) =>
+      Effect.sync(() => matches.forEach(({ payload }) => stillSelected.add(paymentIdOf(payload)))),
+    )
+  }
+
+  yield* findPayments(running, ended, range, (found, batch) => {
     const anchors = eventAnchorsOf(batch)
     const hashes = new Map(anchors.map(({ primary, hash }) => [primary, hash]))
-    const matches = matchEvents(network, monitors, () => ledgers, batch.events, null).matches.flatMap((match) => {
-      if (paymentIdOf(match.payload) === undefined || match.doubt?.hasMovedOn) return []
-      const { failure: _, ...found } = match
-      const isMoved = match.doubt?.isMoved ?? false
-      return { ...found, doubt: { ...doubt, isMoved }, hash: hashes.get(match.cursor.primary) ?? null }
-    })
-    if (matches.length > 0) yield* running.pipeline.commitLate({ anchors, matches })
+    const matches = found
+      .filter(({ payload }) => !stillSelected.has(paymentIdOf(payload)))
+      .map((match) => ({
+        ...Struct.omit(match, ["failure"]),
+        sinks: ledgers,
+        doubt: { ...doubt, isMoved: match.doubt?.isMoved ?? false },
+        hash: hashes.get(match.cursor.primary) ?? null,
+      }))
+    return matches.length === 0 ? Effect.void : running.pipeline.commitLate({ anchors, matches })
   })
-  const interests = { version: running.interests().version, interests: [interestOf(active.success)] }
-  yield* readPastBlocks(running, range, interests, take)
 })
 
 /** The last primary that all other networks of the chain with payment monitors have read, apart from paused ones. */
@@ -108,7 +144,7 @@ const findFormerLists = Effect.gen(function* () {
   for (const id of [network, ...catalog.siblingsOf(network)]) {
     // A head can still rise until the block after it has proven to be later.
     for (const { recipientLists, next, head } of yield* storage.allEndedDefinitions(id))
-      note(recipientLists, head !== null && next > head + 1 ? head : Infinity)
+      note(recipientLists, head !== null && next >= finishedAt(head) ? head : Infinity)
     for (const monitor of catalog.totals.get(id)?.disabledPayments ?? []) note(recipientListsOf(monitor), Infinity)
   }
   for (const running of catalog.lists.recipientsOn(network).keys()) former.delete(running)
@@ -130,10 +166,10 @@ const advance = Effect.fnUntraced(function* (
     yield* readBlocks(running, ended, { from: next, to })
     yield* storage.advanceEndedDefinition(owner, { number, next: to + 1, head })
   } else if (wasMinedBefore(yield* timeOfBlock(running, next, committed), changedAt)) {
-    // The node was behind when it told its head, or the monitor was disabled long before its deletion.
+    // The node was behind when it told its head, or the network was more than one step behind when the monitor was disabled.
     const later = Math.min(endOfStep, Math.max(committed, running.reports.head))
     yield* storage.advanceEndedDefinition(owner, { number, next, head: later })
-  } else yield* storage.advanceEndedDefinition(owner, { number, next: head + 2, head })
+  } else yield* storage.advanceEndedDefinition(owner, { number, next: finishedAt(head), head })
   return true
 })
 

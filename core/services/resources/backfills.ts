@@ -13,7 +13,7 @@ import type { NotOwner, StorageError } from "../../storage/error.ts"
 import { OUTBOX_SINK } from "../../storage/events.ts"
 import { generationsOf, restoredAt } from "../../storage/generation.ts"
 import type { BackfillRequest } from "../../storage/operations/rereads.ts"
-import { hasUnreadBlocks } from "../../storage/operations/set-aside/ended-definitions.ts"
+import { finishedAt, hasUnreadBlocks } from "../../storage/operations/set-aside/ended-definitions.ts"
 import { type Backfill, Storage } from "../../storage/storage.ts"
 import { Engine } from "../../runtime/engine/engine.ts"
 import { type AddedActionsVerdict, judgeForAddedActions } from "./added-actions.ts"
@@ -278,7 +278,7 @@ export const makeBackfillCommands = Effect.gen(function* () {
       (one) => one.definition.network === network && contains(blocks, { from: one.next, to: one.head ?? Infinity }),
     )
     for (const { number, next, head } of givenUp) {
-      yield* storage.advanceEndedDefinition(owner, { number, next: head! + 2, head })
+      yield* storage.advanceEndedDefinition(owner, { number, next: finishedAt(head!), head })
       yield* Effect.logInfo(`the former definition of monitor ${id} gives up the blocks ${next} to ${head} on request`)
     }
     if (catalog.monitors.get(id)?.stored.definition.network !== network) return givenUp.length > 0

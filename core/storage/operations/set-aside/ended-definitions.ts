@@ -18,15 +18,18 @@ import { progressOf } from "../resources.ts"
 /** How many primaries an ended definition takes on at a time, if it does not know how many were mined before its end. */
 export const ENDED_STEP = 1000
 
-export interface EndedDefinition extends EndingDefinition {
+export interface EndedDefinition extends Omit<EndingDefinition, "firstWaiting"> {
   readonly number: number
   /** The time of the change, in ms. */
   readonly changedAt: number
-  /** The first primary that is still to be read. It is `head + 2` once the block after the head has proven to be later. */
+  /** The first primary that is still to be read, or `finishedAt(head)`. */
   readonly next: number
   /** The last primary that may have been mined before the change, or null until the network has found it. */
   readonly head: number | null
 }
+
+/** The value of `next` once the block after the head has proven to be later than the change, so that the head is final. */
+export const finishedAt = (head: number): number => head + 2
 
 /** Whether blocks from before the change may still be unread. */
 export const hasUnreadBlocks = ({ next, head }: EndedDefinition): boolean => head === null || next <= head
@@ -69,16 +72,17 @@ const missedWhileDisabled = async (em: EntityManager, id: string) => {
 /**
  * Keeps a definition that a change ends, unless its network has not begun to read.
  *
- * A disabled monitor that is deleted counts as ended when it was disabled, because its payments were unread from then on.
+ * A disabled monitor counts as ended when it was disabled, because its payments were unread from then on.
  * The head of that time is unknown, and may be months ago, so the read begins with one step.
  */
 export const keepEndingDefinition = async (em: EntityManager, ending: EndingDefinition, now: number): Promise<void> => {
-  const { definition, revision, ledgers, recipientLists } = ending
+  const { definition, revision, ledgers, recipientLists, firstWaiting } = ending
   const missed = definition.enabled ? undefined : await missedWhileDisabled(em, definition.id)
   if (!definition.enabled && missed === undefined) return
   const afterStep = missed === undefined ? null : missed.from + ENDED_STEP - 1
   const kept = [JSON.stringify(definition), revision, JSON.stringify(ledgers), JSON.stringify(recipientLists)]
-  await execute(em, KEEP, ...kept, missed?.since ?? now, missed?.from ?? null, afterStep, afterStep, definition.network)
+  const next = missed?.from ?? firstWaiting ?? null
+  await execute(em, KEEP, ...kept, missed?.since ?? now, next, afterStep, afterStep, definition.network)
 }
 
 /**

@@ -100,6 +100,7 @@ export interface Options extends Program {
   /** Adds the ledger `other`. */
   readonly other?: LedgerOptions
   readonly storage?: Layer.Layer<Storage, unknown>
+  readonly plugins?: ReadonlyArray<any>
   readonly chain?: SimulatedChain
   /** Adds the network `second`, which has a node of its own. By default it reads the same chain. */
   readonly second?: { readonly confirmations?: number; readonly chain?: SimulatedChain; readonly chainId?: number }
@@ -135,7 +136,7 @@ export const makeExchange = Effect.fnUntraced(function* (options: Options = {}) 
     const stored = Context.get(yield* Layer.buildWithScope(Layer.fresh(storage), scope), Storage)
     const layer = Blockwatcher.layer({
       storage: Layer.succeed(Storage, stored),
-      plugins: [evmRpc, webhook, slack],
+      plugins: [evmRpc, webhook, slack, ...(options.plugins ?? [])],
       actions: ledgers.flatMap((one) => one.actionsOn(monitorsOf(one))),
       resources: {
         networks: networks.map((one) => ({ id: one.id, module: "evm-rpc", config: one.config })),

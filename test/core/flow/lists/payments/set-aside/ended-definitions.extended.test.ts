@@ -1,11 +1,12 @@
 /* What the former definition of an edited or deleted monitor reads, and what it waits for. */
 import { assert, describe, it } from "@effect/vitest"
-import { Effect } from "effect"
+import { Effect, Latch } from "effect"
+import { evmFunction } from "../../../../../../plugins/sources/evm-rpc/index.ts"
 import { addressOf } from "../../../../../../server/devnet/simulated/transfer.ts"
 import { created, CREATED, FACTORY } from "../../../../../support/factory.ts"
 import { waitForCheckpoint } from "../../../../../support/network.ts"
 import { waitFor } from "../../../../../support/wait.ts"
-import { ALICE, DAI, depositsTo, makeExchange, transfersTo, USDC } from "../exchange.ts"
+import { addresses, ALICE, DAI, depositsTo, listFile, makeExchange, transfersTo, USDC } from "../exchange.ts"
 
 const DROPPED = { setAside: ["customers 100 no_longer_selected"] }
 
@@ -44,6 +45,72 @@ describe("a monitor that is disabled and then deleted", () => {
     }),
   )
 })
+
+it.live(
+  "a token that is dropped while its monitor is disabled has its deposit set aside, and a backfill brings the others",
+  () =>
+    Effect.gen(function* () {
+      const both = depositsTo("customers", [USDC, DAI])
+      const { start, pay } = yield* makeExchange({ monitors: [both] })
+      const server = yield* start()
+      pay(ALICE, 100, { token: DAI })
+      pay(ALICE, 7)
+      yield* server.putMonitor({ ...both, enabled: false })
+      yield* server.settled
+      yield* server.putMonitor(disabled)
+      assert.deepStrictEqual(yield* server.settled, DROPPED)
+      yield* server.putMonitor(depositsTo("customers"))
+      yield* server.backfill()
+      assert.deepStrictEqual(yield* server.settled, { customers: 7, ...DROPPED })
+    }),
+)
+
+it.live.each(["deleted", "edited"])(
+  "a deposit that waits for a slow read is set aside if its monitor is %s",
+  (change) =>
+    Effect.gen(function* () {
+      const answers = yield* Latch.make()
+      const slow = evmFunction({
+        signature: "function slow() returns (uint256)",
+        run: () => Effect.as(answers.await, 1n),
+      })
+      const waiting = (token: number) =>
+        transfersTo("customers", { address: addresses(token), reads: { n: { plugin: "slow" } } })
+      const { start, pay, chain } = yield* makeExchange({
+        plugins: [slow],
+        monitors: [waiting(DAI), depositsTo("company")],
+      })
+      const server = yield* start()
+      const block = pay(ALICE, 100, { token: DAI })
+      chain.mine(10)
+      yield* waitFor(
+        "the network has passed it",
+        server.stored.pipeline("eth"),
+        (state) => state!.committed!.primary > block,
+      )
+      yield* change === "deleted" ? server.deleteMonitor("customers") : server.putMonitor(waiting(USDC))
+      yield* answers.open
+      assert.deepStrictEqual(yield* server.settled, DROPPED)
+    }),
+)
+
+it.live(
+  "a rewind after the deletion of a monitor and its list is a fault, because its payments cannot be found again",
+  () =>
+    Effect.gen(function* () {
+      const { start, pay } = yield* makeExchange({
+        lists: { brokers: [ALICE] },
+        monitors: [depositsTo("brokers"), depositsTo("company")],
+      })
+      const server = yield* start()
+      pay(ALICE, 100)
+      yield* server.settled
+      yield* Effect.all([server.deleteMonitor("brokers"), server.settled, server.deleteList("brokers"), server.rewind])
+      yield* waitFor("the fault appears", server.faults, (all) =>
+        all.some(({ cause, text }) => cause === "edit_unread" && text.includes('list "brokers" is deleted')),
+      )
+    }),
+)
 
 describe("a waiting payment in the token of a factory", () => {
   const editWhileItWaits = Effect.fnUntraced(function* (edited: object) {
@@ -101,6 +168,24 @@ it.live("a deploy that drops a monitor together with its list sets the unread de
     assert.include((yield* Effect.flip(server.deleteList("brokers"))).message, "is still needed")
     assert.deepStrictEqual(yield* server.settled, DROPPED)
     yield* server.deleteList("brokers")
+  }),
+)
+
+it.live.each([true, false])("pruning a monitor keeps its list, if enabled is %s", (enabled) =>
+  Effect.gen(function* () {
+    const { start, pay } = yield* makeExchange({ monitors: [depositsTo("company")] })
+    const server = yield* start()
+    const monitor = { ...depositsTo("brokers"), id: "customers" }
+    yield* Effect.all([
+      server.putList({ id: "brokers", values: addresses(ALICE) }),
+      server.putMonitor(monitor),
+      server.settled,
+    ])
+    pay(ALICE, 100)
+    yield* server.putMonitor({ ...monitor, enabled })
+    const { warnings } = yield* server.applySeeds([listFile("other")], { prune: true, pruneLists: true })
+    assert.match(warnings.join("\n"), /prune again once.*brokers/)
+    assert.deepStrictEqual(yield* server.settled, DROPPED)
   }),
 )
 
