@@ -32,11 +32,12 @@ const isListedAgain = ({ lists }: Catalog, { network, recipientLists, recipient 
 export const sendNamedPayments = Effect.fnUntraced(function* (
   catalog: Catalog,
   decide: Decide,
-  { network, monitor, summary }: LetterFilter,
+  filter: LetterFilter,
   named: Pick<SetAsideFilter, "recipient" | "paymentId">,
   first: number,
 ): Effect.fn.Return<ReplayCounts, NetworkFault, Storage> {
   const storage = yield* Storage
+  const { network, monitor, summary } = filter
   yield* catalog.lists.sync
   const waiting = (yield* storage.setAsidePayments({ ...named, monitor })).filter(({ letterSeq }) => letterSeq !== null)
   const byPayment = Map.groupBy(waiting, ({ paymentId }) => paymentId)
@@ -53,9 +54,14 @@ export const sendNamedPayments = Effect.fnUntraced(function* (
     if (!isListedAgain(catalog, payment)) return null
     return `${named.recipient} has been listed again, so it may have a new owner; send each of its payments by its ID`
   }
-  // A decision covers all ledgers of a monitor, so a sink does not narrow it. A group has one code.
+  // A decision covers all ledgers of a monitor, so a sink selects only among monitors. A group has one code.
+  const monitors = yield* Effect.filter(new Set(waiting.map((payment) => payment.monitor)), (id) =>
+    Effect.map(storage.deadLetterCount({ ...filter, monitor: id }), (letters) => letters > 0),
+  )
   const isSelected = (payment: SetAsidePayment) =>
-    payment.network === network && (summary === undefined || summary.endsWith(payment.code))
+    payment.network === network &&
+    monitors.includes(payment.monitor) &&
+    (summary === undefined || summary.endsWith(payment.code))
   const own = waiting.filter(isSelected)
   const whySkipped: Array<string> = []
   let delivered = 0

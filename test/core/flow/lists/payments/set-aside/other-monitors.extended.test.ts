@@ -89,6 +89,20 @@ it.live.each(["edited", "deleted"])(
     }),
 )
 
+it.live("a replay for one recipient and one ledger sends nothing for another ledger's monitor", () =>
+  Effect.gen(function* () {
+    const monitors = [depositsTo("customers"), { ...depositsTo("customers", [DAI]), id: "second", sinks: ["other"] }]
+    const { start, pay } = yield* makeExchange({ monitors, other: { kind: "function" } })
+    const server = yield* start()
+    yield* server.remove("customers", BOB)
+    pay(BOB, 100)
+    pay(BOB, 7, { token: DAI })
+    yield* server.settled
+    yield* server.deadLetters.replayAll({ sink: "ledgers" }, 100, null, { recipient: addressOf(BOB) })
+    assert.deepStrictEqual(yield* server.settled, { customers: 100, setAside: ["second 7 former_recipient"] })
+  }),
+)
+
 it.live("a rewind after a monitor's deletion keeps what was set aside, and names what was sent", () =>
   Effect.gen(function* () {
     const { start, pay, ledger } = yield* makeExchange()
