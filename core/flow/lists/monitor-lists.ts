@@ -40,7 +40,7 @@ const MAX_TRIALS = 32
 interface Payments {
   readonly network: string
   readonly filters: ReadonlyArray<PaymentFilter>
-  /** Whether it sets payments aside. One with a gate has no ledger, so it does not. */
+  /** Whether it sets payments aside. One with a gate does not. */
   readonly setsAside: boolean
 }
 

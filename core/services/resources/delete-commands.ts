@@ -28,6 +28,10 @@ export interface DeleteCommands {
    * So wait until its last block is finalized, and your readers have all its items.
    */
   readonly deleteNetwork: (id: string, options?: { readonly discard?: boolean }) => Delete
+  /**
+   * Deletes a monitor. It fails while that has undelivered matches, unless you pass `discard`. A ledger's monitor is never
+   * refused, and its waiting payments are set aside unless you pass `discard`.
+   */
   readonly deleteMonitor: (id: string, options?: { readonly discard?: boolean }) => Delete
   readonly deleteSink: (id: string, options?: { readonly discard?: boolean }) => Delete
 }

@@ -148,7 +148,11 @@ const SetAsideRecordType = builder.objectRef<SetAsidePayment>("SetAsideRecord").
     paymentId: t.exposeID("paymentId", { description: "The payment's id." }),
     matchId: t.exposeID("matchId", { description: "Its match's id." }),
     monitor: t.exposeID("monitor", { description: "The monitor, which may be deleted." }),
-    block: t.expose("primary", { type: "BigInt", description: "The block in which it was found." }),
+    block: t.field({
+      type: "BigInt",
+      description: "The block in which it was found.",
+      resolve: ({ cursor }) => cursor.primary,
+    }),
     recipient: t.exposeString("recipient", {
       nullable: true,
       description: "The address that was paid, if it is known.",

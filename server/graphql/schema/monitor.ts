@@ -167,7 +167,8 @@ mutation("deleteMonitor", {
   type: "Boolean",
   description:
     "Deletes a monitor. CONFLICT while it has undelivered matches, unless `discard` is set. Its waiting retractions " +
-    "are still sent, but `discard` drops those that are dead letters.",
+    "are still sent, but `discard` drops those that are dead letters. A ledger's monitor is never refused, and its " +
+    "waiting payments are set aside unless you pass `discard`.",
   args: {
     id: arg.id({ description: "The monitor's id." }),
     discard: arg.boolean(DISCARD),

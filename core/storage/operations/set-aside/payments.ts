@@ -35,7 +35,6 @@ export interface SetAsideRecord {
 
 /** A payment that is or was set aside. */
 export interface SetAsidePayment extends SetAsideRecord {
-  readonly primary: number
   /** One of its dead letters that can be sent. Null if it is decided, or if a rollback has removed them. */
   readonly letterSeq: number | null
 }
@@ -70,7 +69,6 @@ const lettersOf = (network: string, primary: string, secondary: string, id: stri
 
 const LISTED = rowOf({
   ...FIELDS,
-  primary: s.primaryPos,
   letterSeq: computed<number | null>(
     sql`(SELECT min(d.seq) ${lettersOf("s.network", "s.primary_pos", "s.secondary_pos", "s.match_id")} AND d.dead_kind = 'match')`,
   ),
@@ -135,7 +133,7 @@ export function* readSetAsidePayments(filter: SetAsideFilter): Queries<ReadonlyA
     one.network === (network ?? one.network) &&
     one.monitor === (monitor ?? one.monitor) &&
     (recipient === undefined || one.recipient === normalValue(recipient)) &&
-    one.primary >= blocks.from &&
-    one.primary <= blocks.to
-  return (yield* read()).filter(isSelected).toSorted((a, b) => a.primary - b.primary)
+    one.cursor.primary >= blocks.from &&
+    one.cursor.primary <= blocks.to
+  return (yield* read()).filter(isSelected).toSorted((a, b) => a.cursor.primary - b.cursor.primary)
 }

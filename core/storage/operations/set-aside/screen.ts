@@ -8,14 +8,15 @@
  * 3. Its recipient has moved between two lists, and an operator has sent it for the other one. It is discarded.
  * 4. It has no doubt, and no other monitor has set it aside. It is an ordinary match.
  * 5. Its block was read before the upgrade, so it may have been settled by hand. It is treated as it was then.
- * 6. Another monitor gives it to a ledger, and its block is not in doubt. It is left to that monitor. So is a payment that the
+ * 6. It has no doubt, and was credited before a rewind. It is sent again, although another monitor has set it aside.
+ * 7. Another monitor gives it to a ledger, and its block is not in doubt. It is left to that monitor. So is a payment that the
  *    other side of a move has set aside, if that side's list had the recipient when it was mined.
- * 7. It was credited before a rewind, and only a token's removal or another monitor speaks against it. It is sent again.
- * 8. Otherwise it is set aside.
+ * 8. It was credited before a rewind, and only a token's removal speaks against it. It is sent again.
+ * 9. Otherwise it is set aside.
  *
  * For example, Bob's address has moved from `customers` to `company`. His next payment has a doubt for the monitor of
- * `customers`, and is a plain match for that of `company`, so rule 6 drops the first. If `company` does not accept his token,
- * rule 8 sets it aside.
+ * `customers`, and is a plain match for that of `company`, so rule 7 drops the first. If `company` does not accept his token,
+ * rule 9 sets it aside.
  */
 import { Equal } from "effect"
 import { paymentIdOf } from "../../../model/sink-event.ts"
@@ -143,7 +144,7 @@ function* wasCredited(network: string, match: NewMatch, { mayKeep, monitorOf }: 
   return ledgers.every(({ state }) => state === "delivered")
 }
 
-/** Rule 6. The feed counts only if it is this monitor's ledger too, so that a chat message never replaces a credit. */
+/** Rule 7. The feed counts only if it is this monitor's ledger too, so that a chat message never replaces a credit. */
 const isLeftToOther = ({ match, ledgers }: Found, delivered: ReadonlyArray<Delivered>, network: string): boolean => {
   const { code, isAcrossNetworks, mayBeOfOtherList, isDeliveredElsewhere } = match.doubt ?? {}
   const others = delivered.filter(
