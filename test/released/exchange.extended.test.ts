@@ -95,9 +95,13 @@ for (const { name, engine, isRestored, open } of ORIGINS)
         "127 actions",
         "128 actions",
         "128 treasury",
+        // Its block follows the head that the node tells after the outage, but is older than that answer.
+        "129 actions",
       ]
-      const expected = [...unsure.map((one) => `${one} list_change_unsure`), "129 actions former_sender"]
-      assert.sameMembers(today.setAside, expected)
+      assert.sameMembers(
+        today.setAside,
+        unsure.map((one) => `${one} list_change_unsure`),
+      )
     })
 
     if (isRestored)
