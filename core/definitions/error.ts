@@ -98,12 +98,12 @@ export class StalePosition extends Schema.TaggedError<StalePosition>()("StalePos
   override get message() {
     if (this.resume !== undefined)
       return (
-        "the database was restored from a backup. For each of `error.resets`, undo your matches of its network whose " +
-        "cursor is after its `after`. Then continue with `after: error.resume`"
+        "the database was restored from a backup, or some blocks must be read again. For each of `error.resets`, undo your " +
+        "matches of its network whose cursor is after its `after`. Then continue with `after: error.resume`"
       )
     return (
-      "the feed no longer keeps some items that you have not read, because they were pruned or the database was " +
-      "restored. To accept the gap and read the items that are kept, continue with `after: error.oldest`"
+      "the feed no longer keeps some items that you have not read, because they were pruned, their network was " +
+      "deleted or the database was restored. To accept the gap and read the items that are kept, continue with `after: error.oldest`"
     )
   }
   override set message(text: string) {

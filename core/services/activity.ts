@@ -9,6 +9,16 @@ import type { Storage } from "../storage/storage.ts"
 
 export type { CountRange, MatchCount, MatchCountsRequest, MonitorActivity, SinkActivity, UnconfirmedMatches }
 
+/** How far a Stream has come in reading a network's history from the node. */
+export interface StreamScan {
+  readonly network: string
+  /** The ids of the Stream's first few monitors, for people. */
+  readonly monitors: string
+  /** The last block that it has read, and the one that it reads up to. */
+  readonly block: number
+  readonly to: number
+}
+
 /**
  * What sinks and monitors have been doing. It reads only the database, so every server of a cluster answers for all. Lists
  * of results are in the order of their ids, and an unknown id has done nothing.
@@ -22,6 +32,8 @@ export class Activity extends Context.Service<
     readonly unconfirmed: (
       networks: ReadonlyArray<string>,
     ) => Effect.Effect<ReadonlyArray<UnconfirmedMatches>, StorageError>
+    /** The Streams of all processes that are reading history from a node, with one entry for each network. */
+    readonly scans: Effect.Effect<ReadonlyArray<StreamScan>, StorageError>
     /** Counts the matches in every step of a range, oldest first: for one monitor, one network or all. */
     readonly matchCounts: (
       request: MatchCountsRequest,

@@ -21,6 +21,8 @@ export interface MatchItem extends Provenance {
   /** For matches that passed a gate together: the cursor of the last one, by which a reset undoes them all. */
   readonly emissionCursor?: Cursor
   readonly late: boolean
+  /** Set if it is late because a backfill has found it. */
+  readonly isBackfilled?: true
   readonly matchId: string
   readonly monitor: string
   readonly cursor: Cursor

@@ -88,8 +88,28 @@ const noteMatches = async (em: EntityManager, database: keyof Sql, network: stri
   }
 }
 
+/** Raises the position that `deleted_feeds` has for each monitor of these rows. They have a `monitor` and a `position`. */
+const noteLastItems = (rows: string): Sql =>
+  sql`INSERT INTO deleted_feeds AS d (network, monitor, position)
+    SELECT network, monitor, max(position) FROM (${rows}) items WHERE position IS NOT NULL GROUP BY network, monitor
+    ON CONFLICT (network, monitor) DO UPDATE SET position = ${GREATEST}(d.position, excluded.position)`
+
 /**
- * Removes the rows of a network in the current transaction, except what `noteMatches` leaves. Its row in `pipelines` is
+ * Leaves what a network's feed has held, so that a Stream which has not read it all fails. The feed skips one position, so
+ * that every earlier reader is behind the deletion.
+ */
+const noteFeed = async (em: EntityManager, database: keyof Sql, network: string): Promise<void> => {
+  await execute(em, "UPDATE pipelines SET feed_position = feed_position + 1 WHERE network = ?", network)
+  for (const rows of [
+    "SELECT network, monitor, position FROM feed_trims WHERE network = ?",
+    "SELECT network, monitor, coalesce(ended_position, position) AS position FROM matches WHERE network = ?",
+    "SELECT network, '' AS monitor, feed_position AS position FROM pipelines WHERE network = ?",
+  ])
+    await execute(em, noteLastItems(rows)[database], network)
+}
+
+/**
+ * Removes the rows of a network in the current transaction, except what `noteMatches` and `noteFeed` leave. Its row in `pipelines` is
  * only reset.
  * @param deleteRows deletes the network's rows from a large table that has an index on `primary_pos`
  */
@@ -100,6 +120,7 @@ export const removeNetwork = async (
   deleteRows: (table: string) => Promise<void>,
 ): Promise<void> => {
   await noteMatches(em, database, network)
+  await noteFeed(em, database, network)
   await deleteRows("deliveries")
   const events = OLDEST_EVENTS[database]
   while (true) {

@@ -31,6 +31,7 @@ import { resourceOperations } from "./operations/resources.ts"
 import { journalGapOperations } from "./operations/journal-gaps.ts"
 import { rewindPreviewOperations } from "./operations/rewind-preview.ts"
 import { rollbackOperations } from "./operations/rollback.ts"
+import { streamOperations } from "./operations/streams.ts"
 import { setAsideOperations } from "./operations/set-aside/operations.ts"
 import { sinkActivityOperations } from "./operations/sink-activity.ts"
 import { unconfirmedOperations } from "./operations/unconfirmed.ts"
@@ -53,6 +54,7 @@ export const sharedOperations = (database: Database) => ({
   ...deliveryOperations(database),
   ...unconfirmedOperations(database),
   ...setAsideOperations(database),
+  ...streamOperations(database),
   ...receiptOperations(database),
   ...journalGapOperations(database),
   ...rewindPreviewOperations(database),

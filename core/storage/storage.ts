@@ -37,6 +37,7 @@ import type { RewindPreviewOperations } from "./operations/rewind-preview.ts"
 import type { RollbackOperations } from "./operations/rollback.ts"
 import type { SinkActivityOperations } from "./operations/sink-activity.ts"
 import type { UnconfirmedOperations } from "./operations/unconfirmed.ts"
+import type { StreamOperations } from "./operations/streams.ts"
 import type { SetAsideOperations } from "./operations/set-aside/operations.ts"
 import type { OrmOptions } from "./orm.ts"
 
@@ -96,6 +97,7 @@ export interface StorageOperations
     LetterGroupOperations,
     OutboxOperations,
     FeedOperations,
+    StreamOperations,
     FormerRevisionOperations,
     AcknowledgementOperations,
     LookupOperations,

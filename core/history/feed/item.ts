@@ -85,6 +85,8 @@ export interface FeedListener {
   readonly onMissingMonitor?: (monitor: string) => void
   /** @internal Called if a `Feed.stream` from the beginning turns out to be incomplete, before any further item. */
   readonly onMissingHistory?: (error: MissingHistory) => void
+  /** @internal Called with a warning if the position of a `Feed.stream` was saved before an edit of its monitors. */
+  readonly onEdit?: (warning: string) => void
 }
 
 export interface MatchFilter {

@@ -1,3 +1,4 @@
+import { Effect } from "effect"
 import type { FeedState, StoredFeedItem } from "../../storage/feed-item.ts"
 import type { Advance } from "./hub.ts"
 import { sizeOf } from "./page-size.ts"
@@ -31,6 +32,12 @@ export class LiveLog {
   generation = 0
   /** The networks of a restored database, without their trims. Replaced when their restores change. */
   restored: ReadonlyArray<FeedState> = []
+
+  /** Counts as a subscriber until the scope closes. */
+  readonly subscribed = Effect.acquireRelease(
+    Effect.sync(() => this.subscribers++),
+    () => Effect.sync(() => this.subscribers--),
+  )
 
   readonly #capacity: number
   readonly #ring: Array<SharedItem | undefined>

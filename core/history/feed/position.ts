@@ -122,15 +122,22 @@ export const decodePosition = (
 /** The network that a name among the positions belongs to. Notes about a network are named "@@id" or "@id …". */
 const networkIn = (name: string): string => name.replace(/^@@?/, "").split(" ", 1)[0]!
 
+/** The positions and notes of only these networks. */
+export const ofNetworks = (networks: ReadonlySet<string>, positions: Positions): Positions =>
+  new Map(positions.entries().filter(([name]) => networks.has(networkIn(name))))
+
+/** The id of the database that a token is from. Undefined if it names none, or is no token. */
+export const databaseIn = (text: string): number | undefined => parseToken(parseParts(text) ?? [])?.database
+
 /**
  * A token without its other networks. A reader can write any token, and would otherwise learn from the answer whether a
  * network exists.
  */
-const onlyIn = (networks: ReadonlySet<string>, token: Token): Token => {
-  const narrowed = (positions: Positions) =>
-    new Map(positions.entries().filter(([name]) => networks.has(networkIn(name))))
-  return { ...token, positions: narrowed(token.positions), bound: token.bound && narrowed(token.bound) }
-}
+const onlyIn = (networks: ReadonlySet<string>, token: Token): Token => ({
+  ...token,
+  positions: ofNetworks(networks, token.positions),
+  bound: token.bound && ofNetworks(networks, token.bound),
+})
 
 const notAPosition = () =>
   new InvalidPosition({

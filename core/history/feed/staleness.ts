@@ -14,6 +14,8 @@
  * A network in which a reader has no position is read from its oldest item. Its trims are a gap too, unless the token has a
  * *waiver*, which accepts the network's trims up to some position. Only a reader that is not *strict* accepts them all.
  */
+import { Effect } from "effect"
+import { Storage } from "../../storage/storage.ts"
 import type { FeedState } from "../../storage/feed-item.ts"
 import { StalePosition } from "../../definitions/error.ts"
 import { crossed, crossingOf, mustCross, withoutNetwork } from "./across-restore.ts"
@@ -120,3 +122,20 @@ export const stalenessWithResets: typeof staleness = (positions, filter, states)
   if (!canResume) return error
   return new StalePosition({ oldest: error.oldest, resets, resume: encodePosition(filter, renumbered) })
 }
+
+/**
+ * Fails if a network of a Stream was deleted with items that it had not read. Other subscribers are not told, because they
+ * may follow monitors that come and go.
+ */
+export const requireNoneDeleted = Effect.fnUntraced(function* (positions: Positions, filter: ItemFilter) {
+  const { monitors } = filter
+  if (monitors === undefined) return
+  const unread = (yield* (yield* Storage).deletedItems()).filter(
+    ({ network, monitor, position }) => monitors.has(monitor) && position > (positions.get(network) ?? Infinity),
+  )
+  if (unread.length === 0) return
+  const passed = new Map(positions)
+  for (const { network, position } of unread) passed.set(network, Math.max(position, passed.get(network)!))
+  const networks = [...new Set(unread.map(({ network }) => network))]
+  return yield* new StalePosition({ oldest: encodePosition(filter, passed), networks })
+})

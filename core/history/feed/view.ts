@@ -20,6 +20,11 @@ export class SharedItem {
     this.stored = stored
   }
 
+  /** The match of an item of the kind "match". */
+  get match(): MatchView {
+    return (this.#match ??= matchView(this.stored as MatchItem))
+  }
+
   show(position: string): FeedItem {
     const { stored } = this
     const { network, life } = stored
@@ -27,13 +32,12 @@ export class SharedItem {
       const { monitor, matchId, cursor } = stored
       return { _tag: "MatchRetracted", position, network, monitor, matchId, life, cursor }
     }
-    this.#match ??= matchView(stored)
     const { emission, emissionCursor, late } = stored
     return {
       _tag: "MatchEmitted",
       position,
       network,
-      match: this.#match,
+      match: this.match,
       life,
       emission,
       late,

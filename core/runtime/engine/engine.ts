@@ -71,6 +71,8 @@ export class Engine extends Context.Service<
     readonly scope: Scope.Scope
     readonly activity: (network: string) => NetworkActivity | undefined
     readonly journalDepth: (network: string) => number
+    /** How many items pruning keeps of each network's feed. */
+    readonly feedRetention: number
     /**
      * Runs a check and its change under the writer lock. If another process changed the resources first, reloads them
      * and runs both again.
@@ -260,6 +262,7 @@ const makeEngine = Effect.fnUntraced(function* (settings: EngineSettings, public
 
   return Engine.of({
     catalog,
+    feedRetention: settings.feedRetention,
     sinks,
     plugins,
     holds,

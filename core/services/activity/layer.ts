@@ -1,4 +1,4 @@
-import { Effect, Layer } from "effect"
+import { Clock, Effect, Layer } from "effect"
 import { stepsOf, totalsOf, withTimes } from "../../history/feed/match-counts.ts"
 import { IDLE_MONITOR } from "../../storage/operations/monitor-activity.ts"
 import { IDLE_SINK } from "../../storage/operations/sink-activity.ts"
@@ -16,6 +16,11 @@ export const layerActivity = Layer.effect(
         Effect.forEach(networks, (id) => storage.countUnconfirmed(id)),
         (all) => all.flat(),
       ),
+    scans: Effect.map(Effect.flatMap(Clock.currentTimeMillis, storage.openStreams), (streams) =>
+      streams.flatMap(({ network, monitors, scanned: block, scansTo: to }) =>
+        block === null || to === null ? [] : { network, monitors, block, to },
+      ),
+    ),
 
     matchCounts: Effect.fnUntraced(function* (request) {
       return yield* totalsOf(storage, request, yield* stepsOf(request))

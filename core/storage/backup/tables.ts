@@ -57,6 +57,8 @@ export const TABLES = [
   AUDIT_TABLE,
   FAULT_ALERTS_TABLE,
   ...HOLD_TABLES,
+  "open_streams",
+  "deleted_feeds",
   "derivations",
   "list_entries",
   "seeds",

@@ -4,6 +4,7 @@ import { FeedTrimEntity, MatchEntity, PipelineEntity, SourceRecordEntity } from 
 import type { StorageError } from "../error.ts"
 import type { FeedEnd, FeedPage, FeedState, MatchItem, RetractedItem, StoredFeedItem } from "../feed-item.ts"
 import { firstNumber, RESET_RECORD, RESTORED_RECORD } from "../generation.ts"
+import { LATENESS } from "../lateness.ts"
 import type { Database, Queries, Read } from "../queries.ts"
 import { restoresOf } from "../restores.ts"
 import { indexedBy, sql } from "../sql.ts"
@@ -38,7 +39,7 @@ const MATCH = rowOf({
   position: m.position.narrow<number>(),
   life: m.life,
   emission: m.emission,
-  late: m.late.map((late) => late > 0),
+  lateness: m.late,
   matchId: m.id,
   monitor: m.monitor,
   cursor: cursorIn(m),
@@ -118,10 +119,12 @@ function* matchItems(page: FeedPage): Queries<ReadonlyArray<MatchItem>> {
     monitor === undefined
       ? yield* MATCH.all(feedSql.feedMatches, ...values)
       : yield* MATCH.all(feedSql.feedMatchesOf, ...values, monitor)
-  return found.map(({ keptPrimary, keptSecondary, ...item }) => ({
+  return found.map(({ keptPrimary, keptSecondary, lateness, ...item }) => ({
     kind: "match",
     network,
     ...item,
+    late: lateness !== LATENESS.live,
+    ...(lateness === LATENESS.backfilled && { isBackfilled: true }),
     ...emissionCursorOf(keptPrimary, keptSecondary),
   }))
 }

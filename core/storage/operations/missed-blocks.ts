@@ -22,6 +22,8 @@ export interface MissedBlocks {
   readonly range: PrimaryRange | null
   /** Whether it can still miss more, because it has not taken effect yet. */
   readonly mayGrow: boolean
+  /** The block after which it first took effect. Null until it has, and if a release before 0.13.0 has stored it. */
+  readonly hadEffectAfter: number | null
 }
 
 const m = columnsOf(MonitorEntity, "m")
@@ -42,13 +44,13 @@ export const missedBlockSql = {
 
 export function* readMissedBlocks(monitor: string): Queries<MissedBlocks> {
   const [row] = yield* MISSED.all(missedBlockSql.missedBlocks, monitor)
-  if (row === undefined || row.from === null) return { range: null, mayGrow: false }
-  const mayGrow = row.to === null
+  if (row === undefined || row.from === null) return { range: null, mayGrow: false, hadEffectAfter: null }
+  const effect = { mayGrow: row.to === null, hadEffectAfter: row.to }
   const start = cursorOf(row.startPrimary, row.startSecondary)
   const to = row.to ?? row.lastRead
-  if (start === null || to === null || to <= start.primary) return { range: null, mayGrow }
+  if (start === null || to === null || to <= start.primary) return { range: null, ...effect }
   const from = Math.max(row.from, nextOf(start))
-  return { range: from <= to ? { from, to } : null, mayGrow }
+  return { range: from <= to ? { from, to } : null, ...effect }
 }
 
 /** Notes that a backfill has read these blocks. If they are in the middle of the missed ones, those stay as they are. */

@@ -13,6 +13,7 @@ import { MatchRemoval } from "./match-removal.ts"
 import { receiptSql, type SweptReceipt, unneededReceipts, SWEPT_RECEIPT } from "./receipts.ts"
 import { heldFrom, runningRereads } from "./rereads.ts"
 import { type IsCritical, releaseSpared, spare } from "./spared-matches.ts"
+import { streamSql } from "./streams.ts"
 import { keptEventsPauseMs, makeSweep, type Swept, sweptAt } from "./sweep.ts"
 import { readOldestUnconfirmed } from "./unconfirmed.ts"
 
@@ -39,7 +40,7 @@ export interface PruneOperations {
   /**
    * Removes expired rows in a bounded transaction. Returns false when nothing was left to remove. Besides expired counts of
    * matches, it removes only what is outside the journal:
-   * - feed items that are also beyond `feedRetention`;
+   * - feed items that are also beyond `feedRetention`, and that no open Stream needs;
    * - matches with their deliveries, once no feed item, event, dead letter or undelivered row needs them;
    * - anchors, answers and former revisions of monitors;
    * - gate hits that have left their window, and states of alerts that are empty or were replaced;
@@ -241,7 +242,8 @@ export const pruneOperations = ({ write }: Database): PruneOperations => {
       left -= count
       removed += count
     }
-    const upTo = feedPosition - input.feedRetention
+    const [heldForStreams] = (yield* all<[number | null]>(streamSql.heldPosition, id, now))[0]!
+    const upTo = Math.min(feedPosition - input.feedRetention, heldForStreams ?? Infinity)
     for (const kind of FEED) {
       if (left > 0)
         remove(ROWS_PER_MATCH * (yield* trimFeed(id, removal, kind, bound, upTo, matchesIn(left), isCritical)))

@@ -49,6 +49,7 @@ const statusWith = (alerts: ReadonlyArray<Alert>, groups: Array<Unseen>, more: P
   networks: [network("net")],
   sinks: [],
   unconfirmed: [],
+  streamScans: [],
   unconfirmedError: null,
   silences: [],
   alerts,

@@ -2,7 +2,7 @@
  * Lays out the output of `blockwatcher status`. An operator must see at a glance whether anything needs attention, even
  * on a server with hundreds of resources, so the worst comes first and long lists are cut.
  *
- * The screen has tables of networks, sinks, unconfirmed matches and silences. Then come open alerts, unacknowledged
+ * The screen has tables of networks, sinks, unconfirmed matches, Streams and silences. Then come open alerts, unacknowledged
  * matches, faults with their remedies, hints and a verdict. Empty parts are left out. The verdict is "Nothing needs
  * attention." only if there is no fault, no open alert and no other doubt, such as an active silence.
  *
@@ -176,6 +176,11 @@ export const screenOf = (status: Status, now: number, width = Infinity): string 
       limited(
         ["UNCONFIRMED AT", "NETWORK", "MATCHES", "FOR", "THE FIRST WAITS FOR"],
         unconfirmed.map((one) => [one.sink, one.network, formatCount(one.count), age(one.since), one.waitingFor]),
+      ),
+    status.streamScans.length > 0 &&
+      limited(
+        ["STREAM READING HISTORY", "NETWORK", "BLOCK", "UP TO"],
+        status.streamScans.map(({ monitors, network, block, to }) => [monitors, network, block, to]),
       ),
     silences.length > 0 &&
       limited(

@@ -14,10 +14,13 @@ export const feedLayer = <E>(
   limits: FeedLimits,
   catalog = new Catalog(() => false),
 ) =>
-  Layer.effect(Feed, makeFeed(limits, { catalog, sync: Effect.void })).pipe(
-    Layer.provideMerge(FeedHub.layer),
-    Layer.provide(storage),
-  )
+  Layer.effect(
+    Feed,
+    Effect.map(makeFeed(limits, { catalog, sync: Effect.void }), (feed) => ({
+      ...feed,
+      follow: () => Effect.succeed(null),
+    })),
+  ).pipe(Layer.provideMerge(FeedHub.layer), Layer.provide(storage))
 
 /** The next `count` items of a subscription. */
 export const take = (request: FeedRequest, count: number) =>

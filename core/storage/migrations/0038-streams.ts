@@ -1,0 +1,31 @@
+import { Migration } from "@mikro-orm/migrations"
+import { dialectOf, type Statements } from "./dialect.ts"
+
+export const statements: Statements = ({ text, keyed }) => [
+  `create table open_streams (
+    network ${text} not null,
+    reader ${text} not null,
+    monitors ${text} not null,
+    lineage ${text},
+    definitions ${text},
+    since bigint not null,
+    held_position bigint,
+    scanned_primary bigint,
+    last_primary bigint,
+    open_until bigint not null,
+    primary key (network, reader)
+  )${keyed}`,
+  `create table deleted_feeds (
+    network ${text} not null,
+    monitor ${text} not null,
+    position bigint not null,
+    primary key (network, monitor)
+  )${keyed}`,
+]
+
+/** Adds the Streams that are open, and what the feeds of deleted networks held. */
+export class Streams extends Migration {
+  override up(): void {
+    for (const statement of statements(dialectOf(this.driver))) this.addSql(statement)
+  }
+}

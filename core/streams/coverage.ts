@@ -1,0 +1,50 @@
+/* Tells whether the feed has all the matches of a lane's monitors after its scanned blocks. */
+import { isRecheckable } from "../flow/pipeline/skipped.ts"
+import { isUndecodable } from "../flow/pipeline/undecodable.ts"
+import { isAfter } from "../model/cursor.ts"
+import type { SkippedRange } from "../storage/stored.ts"
+import type { Lane, Snapshot } from "./lane.ts"
+
+/** The stored monitors that a lane reads, each with whether it is the one that the lane wants. */
+const monitorsOf = ({ network, options: { own } }: Lane, { monitors }: Snapshot) =>
+  monitors.flatMap((stored) => {
+    if (own === null) return stored.network === network ? { ...stored, isWanted: true } : []
+    const wanted = own.find(({ compiled }) => compiled.id === stored.id)
+    return wanted === undefined ? [] : { ...stored, isWanted: wanted.compiled.matchRevision === stored.matchRevision }
+  })
+
+/** The revision of each monitor whose items a lane takes from the feed, by its id. */
+export const revisionsOf = (lane: Lane, snapshot: Snapshot): ReadonlyMap<string, string> => {
+  const monitors = lane.options.own?.map(({ compiled }) => compiled) ?? monitorsOf(lane, snapshot)
+  return new Map(monitors.map(({ id, matchRevision }) => [id, matchRevision]))
+}
+
+/** The blocks that the network has read without some events of a lane's monitors. */
+export const skippedRanges = (lane: Lane, snapshot: Snapshot): ReadonlyArray<SkippedRange> =>
+  monitorsOf(lane, snapshot)
+    .flatMap(({ skipped = [] }) => skipped)
+    .filter(({ subject, count }) => subject === undefined && count > 0)
+
+/** Whether the network runs a lane's monitors now, so that its next blocks will be in the feed. */
+export const runsMonitors = (lane: Lane, snapshot: Snapshot): boolean =>
+  monitorsOf(lane, snapshot).every(({ isWanted, effectiveFrom }) => isWanted && effectiveFrom !== null)
+
+/**
+ * The first block after the scanned ones whose matches the feed may lack. It is Infinity if those are only blocks that the
+ * reader has yet to get, and null if the feed has all.
+ */
+export const firstLacking = (lane: Lane, snapshot: Snapshot): number | null => {
+  const { committed } = snapshot
+  const { at, scanned } = lane.place
+  const lastHad = (lane.trustsFeed ? at : scanned).primary
+  const skipped = skippedRanges(lane, snapshot).filter(
+    (range) =>
+      Math.min(range.to, committed.primary) > lastHad &&
+      (!lane.trustsFeed || (isRecheckable(range) && !isUndecodable(range))),
+  )
+  if (skipped.length > 0) return Math.max(lastHad + 1, Math.min(...skipped.map(({ from }) => from)))
+  const hasOthers = monitorsOf(lane, snapshot).some(
+    ({ isWanted, effectiveFrom }) => !isWanted || isAfter(effectiveFrom ?? committed, scanned),
+  )
+  return hasOthers && !lane.trustsFeed ? Infinity : null
+}

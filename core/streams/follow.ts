@@ -1,0 +1,259 @@
+/* Runs a lane for each network of a Stream, and gives their steps one position. */
+import { Clock, Context, Effect, FiberMap, Latch, Queue, Schedule, Scope, Stream } from "effect"
+import type { DefinitionInvalid } from "../actions/error.ts"
+import { formatCount } from "../base/format.ts"
+import { type InvalidPosition, type NotFound, StalePosition } from "../definitions/error.ts"
+import { type Cursor, endOf, nextOf, startOf } from "../model/cursor.ts"
+import type { StorageError } from "../storage/error.ts"
+import { Storage } from "../storage/storage.ts"
+import type { SharedFeed } from "../history/feed/feed-reader.ts"
+import type { Announcements } from "../history/feed/hub.ts"
+import type { MissingHistory } from "../history/feed/missing-history.ts"
+import { namesOf } from "../history/feed/monitor-mark.ts"
+import { Lane, type Step } from "./lane.ts"
+import { Chains } from "./monitors.ts"
+import { type FollowRequest, type Plan, planOf } from "./plan.ts"
+import { type Place, type Position, writePosition } from "./position.ts"
+import { keepPresence, makeStreamTrouble, type Presence } from "../history/feed/presence.ts"
+import { hasStarted, runLane } from "./run-lane.ts"
+
+export type FollowError = NotFound | MissingHistory | InvalidPosition | StalePosition | DefinitionInvalid | StorageError
+
+/** A step with what the Stream as a whole adds. */
+export interface Followed extends Omit<Step, "isCurrent" | "before" | "after"> {
+  /** The places before and after the items. They are null if the network has left the Stream. */
+  readonly before: Place | null
+  readonly after: Place | null
+  /** Whether the reader has then caught up with every chain. */
+  readonly isLive: boolean
+  /** The position with this place in the step's network. */
+  readonly positionAt: (place: Place | null) => string
+}
+
+/** Starts the lanes of a Stream. It is null if the Stream reads the feed alone. */
+export type Follow = (request: FollowRequest) => Effect.Effect<Stream.Stream<Followed, FollowError> | null, FollowError>
+
+type AnyStep = Omit<Step, "before" | "after"> & Pick<Followed, "before" | "after">
+
+/** The cursor before every block. */
+const EVERYTHING: Cursor = endOf(-1)
+
+/** How long a node may fail before that is a fault, and how often a scan logs its progress, in ms. */
+const STALL_MS = 3000
+const LOG_EVERY_MS = 10_000
+
+/** A position with another place in one network. A null place removes the network. */
+const withPlace = (base: Position, network: string, place: Place | null): Position => {
+  const places = new Map(base.places)
+  if (place === null) places.delete(network)
+  else places.set(network, place)
+  return { ...base, places, left: base.left.filter((other) => other !== network) }
+}
+
+/** The place before a lane's first block. It waits until the network has fixed its start. */
+const firstPlace = Effect.fnUntraced(function* (network: string, from: Place["from"], announcements: Announcements) {
+  const storage = yield* Storage
+  while (true) {
+    const changed = announcements.changed.next
+    const snapshot = yield* storage.networkSnapshot(network, [], -1)
+    if (hasStarted(snapshot)) {
+      const at = typeof from === "number" ? startOf(from) : from === "now" ? snapshot.committed : snapshot.start
+      const feed = new Map([[network, from === "now" ? snapshot.feedPosition : snapshot.deletedAt]])
+      const blocks = { at, anchor: null, isUnsure: false, scanned: at, scanAnchor: null, isScanning: false }
+      return { from, first: nextOf(at), ...blocks, feed } satisfies Place
+    }
+    yield* Effect.timeoutOption(changed, "100 millis")
+  }
+})
+
+/** What `status` and the log say of a Stream's lanes. */
+const makeLook = Effect.fnUntraced(function* (plan: Plan, lanes: ReadonlyMap<string, Lane>) {
+  const { catalog } = yield* Chains
+  const logged = new Map<string, number>()
+
+  const logProgress = Effect.fnUntraced(function* ({ network, place, scansTo }: Lane, now: number) {
+    const stream = `the Stream of ${namesOf(plan.revisions.keys())}`
+    if (scansTo === null) {
+      if (logged.delete(network)) yield* Effect.logInfo(`${stream} has caught up with network ${network}`)
+    } else if (now - (logged.get(network) ?? -Infinity) >= LOG_EVERY_MS) {
+      logged.set(network, now)
+      const left = formatCount(scansTo - place.at.primary)
+      yield* Effect.logInfo(
+        `${stream} reads network ${network} from the node: block ${place.at.primary} of ${scansTo}, ${left} to go`,
+      )
+    }
+  })
+
+  const troubleOf = (now: number): Presence["trouble"] => {
+    for (const { network, stall, place } of lanes.values()) {
+      if (stall === null || now - stall.since < STALL_MS) continue
+      return {
+        cause: "stream_stalled",
+        detail: `waits at block ${nextOf(place.at)} of network ${network}: ${stall.reason}`,
+      }
+    }
+    const others = plan.own?.flatMap(({ compiled: { id, matchRevision } }) => {
+      const stored = catalog.monitors.get(id)?.stored
+      return stored === undefined || (stored.matchRevision === matchRevision && stored.definition.enabled) ? [] : id
+    })
+    if (!others?.length) return null
+    const detail = `reads every block from the node, because ${namesOf(others)} is disabled, or stored with another definition`
+    return { cause: "stream_outdated", detail }
+  }
+
+  return Effect.gen(function* () {
+    const now = yield* Clock.currentTimeMillis
+    for (const lane of lanes.values()) yield* logProgress(lane, now)
+    const networks = Array.from(plan.from.keys(), (network) => {
+      const { scansTo = null, place } = lanes.get(network) ?? {}
+      return { network, ...(scansTo !== null && { scanned: place!.at.primary, scansTo }) }
+    })
+    return { networks, trouble: troubleOf(now) } satisfies Presence
+  })
+})
+
+/**
+ * Waits while a newer release has a Stream open on the same table. Otherwise the two would undo each other's work for as long
+ * as both run. Failing would not help, because a restart would make this release the newer one.
+ */
+const untilNewest = Effect.fnUntraced(function* ({ revisions, definitions, position }: Plan, since: number) {
+  const storage = yield* Storage
+  const setTrouble = yield* makeStreamTrouble([...revisions.keys()])
+  const isSuperseded = Effect.gen(function* () {
+    const isNewer = (yield* storage.openStreams(yield* Clock.currentTimeMillis)).some(
+      (other) =>
+        other.lineage === position.lineage &&
+        other.definitions !== definitions &&
+        (other.since > since || (other.since === since && other.definitions! > definitions)),
+    )
+    const detail = "waits, because a release that started later writes to its table with other monitors"
+    yield* setTrouble(isNewer ? { cause: "stream_outdated", detail } : null)
+    return isNewer
+  })
+  yield* Effect.repeat(isSuperseded, { while: (waits) => waits, schedule: Schedule.spaced("1 second") })
+}, Effect.scoped)
+
+export const makeFollow = Effect.fnUntraced(function* (
+  shared: SharedFeed,
+  announcements: Announcements,
+  sync: Effect.Effect<void>,
+) {
+  const storage = yield* Storage
+  const chains = yield* Chains
+  // Faults and logs belong to the runtime, wherever the Stream runs.
+  const context = Context.omit(Scope.Scope)(yield* Effect.context<Storage | Chains>())
+  const startedAt = yield* Clock.currentTimeMillis
+  /** The definitions that Streams of this runtime have had, in the order of their first use. */
+  const used = new Map<string, number>()
+
+  /** Fails if a deleted network held items of these monitors that a lane had not read. */
+  const requireNothingVanished = Effect.fnUntraced(function* ({ network, place, options }: Lane, oldest: () => string) {
+    const isUnread = ({ monitor, position, ...of }: { network: string; monitor: string; position: number }) =>
+      of.network === network && options.ids.includes(monitor) && position > (place.feed.get(network) ?? 0)
+    if (place.isScanning || (yield* storage.deletedItems()).some(isUnread))
+      return yield* new StalePosition({ oldest: oldest(), networks: [network] })
+  })
+
+  const stepsOf = (plan: Plan, { after, isTable }: FollowRequest) => {
+    const ids = [...plan.revisions.keys()]
+    const lanes = new Map<string, Lane>()
+    /** The position after the last step that the reader has pulled. */
+    let position: Position = plan.position
+    /** The networks whose last such step was not current. */
+    const behind = new Set(plan.from.keys())
+
+    const write = (at: Position, ends: ReadonlyMap<string, number>) =>
+      writePosition(storage.databaseId, plan.revisions, at, ends)
+
+    const followed = ({ isCurrent, ...step }: AnyStep): Followed => {
+      const { network } = step
+      const base = position
+      position = withPlace(base, network, step.after)
+      if (isCurrent || step.after === null) behind.delete(network)
+      else behind.add(network)
+      const isLive =
+        behind.size + position.left.length === 0 &&
+        lanes.values().every((lane) => lane.network === network || lane.isCurrent)
+      const ends = new Map(announcements.newest.entries().filter(([id]) => !plan.from.has(id)))
+      return { ...step, isLive, positionAt: (place) => write(withPlace(base, network, place), ends) }
+    }
+
+    const run = Effect.fnUntraced(function* (emit: (step: AnyStep) => Effect.Effect<unknown>) {
+      const since = startedAt + used.getOrInsert(plan.definitions, used.size)
+      if (plan.change !== null && plan.own !== null) yield* untilNewest(plan, since)
+      const identity = { lineage: plan.position.lineage, definitions: plan.definitions, since }
+      yield* keepPresence(ids, identity, yield* makeLook(plan, lanes))
+      yield* shared.log.subscribed
+
+      // A rebuild empties nothing before every network has shown that it can be read.
+      const unready = new Set(plan.change === "rebuild" ? plan.from.keys() : [])
+      const allReady = Latch.makeUnsafe(unready.size === 0)
+      const emitWhenReady = (step: Step) => {
+        if (unready.delete(step.network) && unready.size === 0) allReady.openUnsafe()
+        return Effect.andThen(allReady.await, emit(step))
+      }
+
+      const fibers = yield* FiberMap.make<string, void, FollowError>()
+      const start = (network: string): Effect.Effect<void> =>
+        FiberMap.run(fibers, network, follow(network), { onlyIfMissing: true }).pipe(
+          Effect.asVoid,
+          Effect.provideContext(context),
+        )
+
+      const follow = Effect.fnUntraced(function* (network: string) {
+        const kept = plan.position.places.get(network)
+        // A stored monitor has moved here, so the feed has all that it has matched.
+        const hasMoved = plan.own === null && kept === undefined && (plan.change !== null || !plan.from.has(network))
+        const place =
+          kept ?? (yield* firstPlace(network, hasMoved ? "beginning" : plan.from.get(network)!, announcements))
+        const own = plan.own?.filter((monitor) => monitor.network === network) ?? null
+        const startsClean = kept === undefined && own !== null && (isTable || after !== null)
+        const options = {
+          network,
+          ids,
+          own,
+          isTable,
+          journalDepth: () => chains.journalDepth(network),
+          emit: emitWhenReady,
+        }
+        const trustsFeed = own === null && (hasMoved || kept?.isScanning === false)
+        const lane = new Lane(options, { place, undo: startsClean ? EVERYTHING : null, trustsFeed })
+        lanes.set(network, lane)
+        const leavesFeed = own !== null && kept !== undefined && plan.change === "continue"
+        const onNetwork = (other: string) => (own !== null || lanes.has(other) ? Effect.void : start(other))
+        yield* runLane(lane, { shared, announcements, leavesFeed, onNetwork })
+        yield* requireNothingVanished(lane, () => write(withPlace(position, network, null), new Map()))
+        lanes.delete(network)
+        yield* emit({ network, undo: null, items: [], before: null, after: null, isCurrent: true })
+      })
+
+      const undoLeft = Effect.forEach(plan.position.left, (network) =>
+        emit({ network, undo: EVERYTHING, items: [], before: null, after: null, isCurrent: true }),
+      )
+      yield* Effect.forkScoped(Effect.andThen(allReady.await, undoLeft))
+      yield* Effect.forEach(new Set([...plan.from.keys(), ...plan.position.places.keys()]), start)
+      yield* FiberMap.join(fibers)
+    })
+
+    return Stream.callback<AnyStep, FollowError>(
+      (queue) =>
+        run((step) => Queue.offer(queue, step)).pipe(
+          Effect.provideContext(context),
+          Effect.catchCause((cause) => Queue.failCause(queue, cause)),
+        ),
+      { bufferSize: 1 },
+    ).pipe(Stream.map(followed))
+  }
+
+  const follow: Follow = Effect.fnUntraced(
+    function* (request) {
+      // Another server may just have stored them.
+      if (request.monitors.some(({ id }) => !chains.catalog.monitors.has(id))) yield* sync
+      const plan = yield* planOf(request)
+      return plan && stepsOf(plan, request)
+    },
+    Effect.provideService(Storage, storage),
+    Effect.provideService(Chains, chains),
+  )
+  return follow
+})

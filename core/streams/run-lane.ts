@@ -1,0 +1,112 @@
+/* Runs a lane: each round reads a snapshot of its network, and takes one step in the feed or on the node. */
+import { Effect } from "effect"
+import { backoff } from "../base/backoff.ts"
+import { NotFound } from "../definitions/error.ts"
+import { type Cursor, isAfter } from "../model/cursor.ts"
+import type { NetworkSnapshot } from "../storage/operations/streams.ts"
+import { Storage } from "../storage/storage.ts"
+import type { SharedFeed } from "../history/feed/feed-reader.ts"
+import type { Announcements } from "../history/feed/hub.ts"
+import { makeFromFeed } from "./from-feed.ts"
+import { makeFromNode } from "./from-node.ts"
+import type { Lane, Snapshot } from "./lane.ts"
+import { Chains, notStored } from "./monitors.ts"
+
+/** How often a lane looks at its network without any news, since a blocked sink holds the checkpoint back. */
+const POLL = "1 second"
+
+/** How often a table asks a node for the head, so that it is not called live while its network is paused or behind. */
+const ASK_HEAD_EVERY = "30 seconds"
+
+export const hasStarted = (snapshot: NetworkSnapshot | null): snapshot is Snapshot =>
+  snapshot?.start != null && snapshot.committed !== null
+
+/** Keeps `lane.head` up to date. It uses the answer before the last, because the network may not have polled since. */
+const followHead = Effect.fnUntraced(function* (lane: Lane, ask: Effect.Effect<number, unknown>) {
+  for (let failures = 0, last: number | null = null; ;) {
+    const forgotten = lane.headChanged.next
+    const answer = yield* Effect.raceFirst(
+      Effect.orElseSucceed(ask, () => null),
+      Effect.as(forgotten, undefined),
+    )
+    if (answer === undefined) continue
+    lane.head = answer === null || lane.head === null ? answer : Math.min(last!, answer)
+    last = answer
+    failures = answer === null ? failures + 1 : 0
+    lane.headChanged.notify()
+    yield* Effect.timeoutOption(
+      lane.headChanged.next,
+      answer === null ? backoff(250, 10_000, failures) : ASK_HEAD_EVERY,
+    )
+  }
+})
+
+export interface LaneRun {
+  readonly shared: SharedFeed
+  readonly announcements: Announcements
+  /** Set if the lane's place was reached with other monitors, or in another database. */
+  readonly leavesFeed: boolean
+  /** Is told the network of each stored monitor, in each round. */
+  readonly onNetwork: (network: string) => Effect.Effect<void>
+}
+
+/** Runs until it fails. A lane that follows stored monitors also ends once they have all left a network that is deleted. */
+export const runLane = Effect.fnUntraced(function* (lane: Lane, run: LaneRun) {
+  const storage = yield* Storage
+  const { catalog } = yield* Chains
+  const { network, options } = lane
+  const { log } = run.shared
+  const feed = yield* makeFromFeed(lane, run.shared, run.announcements)
+  const node = yield* makeFromNode(lane)
+  if (options.isTable) yield* Effect.forkScoped(followHead(lane, node.askHead))
+  let { leavesFeed } = run
+  let lastCommitted: Cursor | null = null
+
+  /** Takes one step, and tells what follows. */
+  const round = Effect.gen(function* () {
+    const unchecked = lane.place.isScanning || leavesFeed ? null : yield* feed.read
+    const snapshot = yield* storage.networkSnapshot(network, options.ids, lane.place.scanAnchor?.primary ?? -1)
+    const missing = snapshot && options.ids.find((id) => !snapshot.monitors.some((one) => one.id === id))
+    if (missing) return yield* notStored(missing)
+    for (const monitor of snapshot?.monitors ?? []) yield* run.onNetwork(monitor.network)
+    if (!hasStarted(snapshot)) {
+      feed.reset()
+      const isDeleted = !catalog.networks.has(network)
+      if (isDeleted && options.own !== null) return yield* new NotFound({ resource: `network "${network}"` })
+      return isDeleted ? "end" : "wait"
+    }
+    if (lastCommitted !== null && isAfter(lastCommitted, snapshot.committed)) lane.forgetHead()
+    lastCommitted = snapshot.committed
+
+    yield* node.checkFork(snapshot)
+    if (leavesFeed && !lane.place.isScanning) yield* feed.leave(snapshot)
+    leavesFeed = false
+    if (lane.place.isScanning) feed.reset()
+    const hasMore = yield* lane.place.isScanning ? node.catchUp(snapshot) : feed.deliver(unchecked!, snapshot)
+    lane.stall = null
+    return hasMore ? "more" : "wait"
+  }).pipe(
+    Effect.tapError(() => Effect.sync(feed.reset)),
+    Effect.catchTag(["SourceUnavailable", "SourceRefused", "Conflict"], ({ reason }) =>
+      Effect.as(node.noteStall(reason), "retry" as const),
+    ),
+    // An outage of the database has a fault of its own.
+    Effect.catchTag("StorageError", () => Effect.succeed("retry" as const)),
+  )
+
+  /** All that a lane waits for. The live log also changes for other networks. */
+  const stateNow = () => [log.read.get(network), log.checkpoints.get(network), log.restored, lane.head]
+
+  const untilChanged = Effect.fnUntraced(function* (before: ReadonlyArray<unknown>) {
+    while (stateNow().every((value, i) => value === before[i]))
+      yield* Effect.raceFirst(log.changed.next, lane.headChanged.next)
+  }, Effect.timeoutOption(POLL))
+
+  while (true) {
+    const before = stateNow()
+    const next = yield* round
+    if (next === "end") return
+    if (next === "retry") lane.isCurrent = false
+    yield* next === "more" ? Effect.yieldNow : untilChanged(before)
+  }
+}, Effect.scoped)
