@@ -2,13 +2,13 @@ import { once } from "node:events"
 import { createServer, type IncomingMessage, type ServerResponse } from "node:http"
 import type { AddressInfo } from "node:net"
 import { type Growth, LiveHead } from "./live-head.ts"
-import { CHAIN_ID, type ChainSize, makeChain, TOKEN, TRANSFER } from "./generated-chain.ts"
+import { CHAIN_ID, type ChainSize, makeChain, TOKEN, type Traffic } from "./generated-chain.ts"
 
 /**
  * Serves a generated chain over JSON-RPC from a child process that exits with its parent. `fork` it with a `ServeTask`
  * as JSON, and it sends back `{ url }`. Logs are slices of one buffer, so the server uses almost no CPU. GET returns
- * the request counts since the last DELETE. For a `live` chain, `/mine?listeners=N` mines and returns the timings, and
- * `/hook` is the webhook for its matches.
+ * the request counts since the last DELETE, and `/history` answers once the logs of block 1 have been requested since then.
+ * For a `live` chain, `/mine?listeners=N` mines and returns the timings, and `/hook` is the webhook for its matches.
  */
 
 /** The requests that the server received. */
@@ -25,6 +25,7 @@ interface Call {
 }
 
 export interface ServeTask extends ChainSize {
+  readonly traffic?: Traffic
   readonly live?: Growth
   /** Delays every response. Default 0. */
   readonly latencyMs?: number
@@ -32,9 +33,10 @@ export interface ServeTask extends ChainSize {
 
 const task = JSON.parse(process.argv[2] ?? "{}") as ServeTask
 const { latencyMs = 0 } = task
-const chain = makeChain(task)
+const chain = makeChain(task, task.traffic)
 const live = new LiveHead(chain, task.live ?? { from: chain.blocks, everyMs: 0 })
 let stats = { http: 0, calls: {} as Record<string, number> }
+let historyAsked = Promise.withResolvers<void>()
 
 const numberOf = (tag: unknown): number => {
   if (tag === "earliest") return 0
@@ -47,9 +49,11 @@ const wants = (wanted: unknown, value: string): boolean => {
 }
 
 const logsOf = (filter: any): ReadonlyArray<string | Buffer> => {
-  if (!wants(filter.address, TOKEN) || !wants(filter.topics?.[0], TRANSFER)) return ["[]"]
+  if (!wants(filter.address, TOKEN) || !wants(filter.topics?.[0], chain.topic)) return ["[]"]
   const one = filter.blockHash === undefined ? undefined : chain.numberOf(filter.blockHash)
-  return ["[", chain.logs(one ?? numberOf(filter.fromBlock), one ?? numberOf(filter.toBlock)), "]"]
+  const [from, to] = [one ?? numberOf(filter.fromBlock), one ?? numberOf(filter.toBlock)]
+  if (from <= 1 && to >= 1) historyAsked.resolve()
+  return ["[", chain.logs(from, to), "]"]
 }
 
 const resultOf = ({ method, params }: Call): ReadonlyArray<string | Buffer> | null => {
@@ -115,7 +119,11 @@ const handle = async (request: IncomingMessage, response: ServerResponse): Promi
     setTimeout(() => send(response, parts), latencyMs)
     return
   }
-  if (request.method === "DELETE") stats = { http: 0, calls: {} }
+  if (pathname === "/history") await historyAsked.promise
+  if (request.method === "DELETE") {
+    stats = { http: 0, calls: {} }
+    historyAsked = Promise.withResolvers()
+  }
   send(response, [JSON.stringify(stats)])
 }
 

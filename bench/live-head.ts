@@ -19,6 +19,16 @@ export interface LiveTimes {
   readonly tookMs: number
 }
 
+/** What the webhook reads of a body. */
+export interface Arrival {
+  readonly event: { readonly block: { readonly number: number } }
+  /** When a reader of the feed got the match, by `machineMs`. Without it, the body's own arrival counts. */
+  readonly arrivedAt?: number
+}
+
+/** A clock in ms that all processes of a machine share. */
+export const machineMs = (): number => Number(process.hrtime.bigint()) / 1e6
+
 /** The timeout for missing deliveries. */
 const LONGEST_WAIT_MS = 30_000
 
@@ -53,9 +63,9 @@ export class LiveHead {
 
   /** A webhook's body arrived. */
   receive(body: string): void {
-    const { event } = JSON.parse(body) as { readonly event: { readonly block: { readonly number: number } } }
+    const { event, arrivedAt = machineMs() } = JSON.parse(body) as Arrival
     const { number } = event.block
-    if (!this.#delivered.has(number)) this.#delivered.set(number, performance.now())
+    if (!this.#delivered.has(number)) this.#delivered.set(number, arrivedAt)
     if (this.#delivered.size === this.#chain.blocks - this.#growth.from) this.#arrived.resolve()
   }
 
@@ -64,16 +74,16 @@ export class LiveHead {
     const own = new WebSocket(url.replace("http:", "ws:"))
     own.on("message", (data) => {
       const { number } = JSON.parse(String(data)).params.result as { readonly number: string }
-      this.#notified.set(Number(number), performance.now())
+      this.#notified.set(Number(number), machineMs())
     })
     while (this.#sockets.clients.size < listeners + 1) await this.#pause(10)
     this.#delivered.clear()
-    const began = performance.now()
+    const began = machineMs()
     for (let due = began; this.number < this.#chain.blocks;) {
       due += this.#growth.everyMs
-      await this.#pause(Math.max(0, due - performance.now()))
+      await this.#pause(Math.max(0, due - machineMs()))
       this.number++
-      this.#minedAt.set(this.number, performance.now())
+      this.#minedAt.set(this.number, machineMs())
       this.#announce()
     }
     await Promise.race([this.#arrived.promise, this.#pause(LONGEST_WAIT_MS)])
@@ -83,7 +93,7 @@ export class LiveHead {
     return {
       notified: latencies(this.#notified),
       delivered: latencies(this.#delivered),
-      tookMs: performance.now() - began,
+      tookMs: machineMs() - began,
     }
   }
 

@@ -20,7 +20,7 @@ const statOf = (pid: string): ReadonlyArray<number> => {
 }
 
 /** The CPU time of a process and its children, both running and ended, in ms. */
-const cpuMsOfFamily = (parent: number): number =>
+export const cpuMsOfFamily = (parent: number): number =>
   readdirSync("/proc")
     .filter((name) => /^\d+$/.test(name))
     .flatMap((pid) => {

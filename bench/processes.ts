@@ -12,6 +12,8 @@ export interface ServedChain extends ChainSize {
   readonly stats: () => Promise<ChainStats>
   /** Resets the request counts. */
   readonly reset: () => Promise<void>
+  /** Waits until the logs of block 1 have been requested since the last reset. */
+  readonly historyAsked: (signal: AbortSignal) => Promise<void>
   readonly stop: () => void
 }
 
@@ -49,6 +51,9 @@ export const serveChain = async (size: ServeTask): Promise<ServedChain> => {
     stats: async () => (await (await fetch(url)).json()) as ChainStats,
     reset: async () => {
       await (await fetch(url, { method: "DELETE" })).text()
+    },
+    historyAsked: async (signal) => {
+      await (await fetch(`${url}/history`, { signal })).text()
     },
     stop,
   }
@@ -88,6 +93,11 @@ export const compilePipeline = (folder: string): string => {
   symlinkSync(modules, join(folder, "node_modules"))
   writeFileSync(join(folder, "package.json"), JSON.stringify({ type: "module" }))
   return join(folder, "bench/contenders/pipeline.js")
+}
+
+/** Keeps the sources without their types, which shortens the start of later runs. */
+export const COMPILE_CACHE = {
+  NODE_COMPILE_CACHE: join(import.meta.dirname, "../node_modules/.cache/blockwatcher-bench"),
 }
 
 /** Another file than the contender's source, or other options or variables for Node. */
