@@ -1,12 +1,11 @@
 /* `Feed.batches`: the steps of follow.ts as transactions for a table. */
-import { Effect, Result, Stream } from "effect"
+import { Effect, Stream } from "effect"
 import type { Cursor } from "../model/cursor.ts"
 import type { TypedMonitor } from "../plugin/typed-monitor.ts"
 import type { Followed } from "./follow.ts"
-import { makeEventDecoder } from "./items.ts"
 import type { FeedEventFields } from "./event.ts"
 import { checkRequest, type FeedReads, type StreamError, type StreamOptions } from "./request.ts"
-import type { UnreadableMatch } from "../history/feed/typed.ts"
+import { unreadableOf } from "./typed-match.ts"
 
 /** A match in a `FeedBatch`. With several monitors, comparing `monitor` narrows the type of `event`. */
 export type BatchMatchOf<M> =
@@ -46,24 +45,20 @@ export const batchesOf = <M extends TypedMonitor | ReadonlyArray<TypedMonitor>>(
   Stream.unwrap(
     Effect.gen(function* () {
       const request = yield* checkRequest("batches", monitors, options)
-      const decode = makeEventDecoder(request.monitors)
       let previous = request.after
 
-      const batchOf = ({ network, undo, items, after, isLive, positionAt }: Followed) => {
-        const matches: Array<unknown> = []
-        for (const found of items) {
-          const event = decode(found, null)
-          if (Result.isFailure(event)) return Result.fail<UnreadableMatch>(event.failure)
-          const { id, monitor, cursor, time } = found
-          matches.push({ id, monitor, network, event: event.success, cursor, time })
+      const batchOf = Effect.fnUntraced(function* ({ network, undo, items, after, isLive, positionAt }: Followed) {
+        for (const match of items) {
+          const unreadable = unreadableOf(match, null)
+          if (unreadable !== null) return yield* unreadable
         }
-        const batch = { network, undo, matches, previous, position: positionAt(after), live: isLive }
+        const batch = { network, undo, matches: items, previous, position: positionAt(after), live: isLive }
         previous = batch.position
-        return Result.succeed(batch as FeedBatch<M>)
-      }
+        return batch as FeedBatch<M>
+      })
 
       // Only `Feed.stream` can go without lanes.
       const steps = (yield* feed.follow(request))!
-      return Stream.mapEffect(steps, (step) => Effect.fromResult(batchOf(step)))
+      return Stream.mapEffect(steps, batchOf)
     }),
   )

@@ -16,6 +16,7 @@ import { type FollowRequest, type Plan, planOf } from "./plan.ts"
 import { type Place, type Position, writePosition } from "./position.ts"
 import { keepPresence, makeStreamTrouble, type Presence } from "../history/feed/presence.ts"
 import { hasStarted, runLane } from "./run-lane.ts"
+import { makeTyping } from "./typed-match.ts"
 
 export type FollowError = NotFound | MissingHistory | InvalidPosition | StalePosition | DefinitionInvalid | StorageError
 
@@ -154,7 +155,7 @@ export const makeFollow = Effect.fnUntraced(function* (
       return yield* new StalePosition({ oldest: oldest(), networks: [network] })
   })
 
-  const stepsOf = (plan: Plan, { after, isTable }: FollowRequest) => {
+  const stepsOf = (plan: Plan, { monitors, after, isTable }: FollowRequest) => {
     const ids = [...plan.revisions.keys()]
     const lanes = new Map<string, Lane>()
     /** The position after the last step that the reader has pulled. */
@@ -213,6 +214,7 @@ export const makeFollow = Effect.fnUntraced(function* (
           ids,
           own,
           isTable,
+          typing: makeTyping(monitors, network),
           journalDepth: () => chains.journalDepth(network),
           emit: emitWhenReady,
         }

@@ -171,7 +171,7 @@ export const makeFromFeed = Effect.fnUntraced(function* (lane: Lane, shared: Sha
         isRetraction: stored.kind === "retracted",
         place,
       }
-      return { ...match, cursor: content.emissionCursor ?? match.cursor, stored: more }
+      return { ...options.typing.ofStored(match), cursor: content.emissionCursor ?? match.cursor, stored: more }
     })
     return { found, place }
   })
@@ -196,7 +196,7 @@ export const makeFromFeed = Effect.fnUntraced(function* (lane: Lane, shared: Sha
         while (found.length > 0 && isAfter(found.at(-1)!.cursor, last)) found.pop()
         if (isAfter(lane.place.at, last)) undo = minCursor(undo ?? last, last)
       }
-      if (stored.kind === "match") found.push(item.match)
+      if (stored.kind === "match") found.push(options.typing.ofStored(item.match))
       place = placeAfter(place, stored, undefined)
     }
     if (undo !== null) lane.undo = minCursor(lane.undo ?? undo, undo)

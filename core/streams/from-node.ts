@@ -9,7 +9,7 @@ import { Clock, Effect, Stream } from "effect"
 import { Conflict } from "../definitions/error.ts"
 import { withReadOnlyAnswers } from "../flow/pipeline/answers.ts"
 import { interestOf } from "../flow/pipeline/interest-versions.ts"
-import { emptyReport, failureText, matchEvents } from "../flow/pipeline/matcher.ts"
+import { emptyReport, failureText, matchEvents, type MatchReport } from "../flow/pipeline/matcher.ts"
 import { compareCursors, type Cursor, endOf, isAfter, minCursor, nextOf, startOf } from "../model/cursor.ts"
 import { contains, type PrimaryRange } from "../model/ranges.ts"
 import { SourceUnavailable } from "../plugin/contract/error.ts"
@@ -27,8 +27,11 @@ import { revisionsOf, runsMonitors, skippedRanges } from "./coverage.ts"
 import type { Found, Lane, Snapshot } from "./lane.ts"
 import { Chains, type Scannable, storedMonitor } from "./monitors.ts"
 
-/** The events that are matched at a time, beyond which a step ends with their block. */
-const STEP = 5000
+/** The events of a step, beyond which it ends with their block. */
+const STEP = 2000
+
+/** The events that are matched without a pause. In the pauses, the reader's transaction for the last step goes on. */
+const SLICE = 100
 
 /** How often a scan that finds nothing gives the reader a position to save, in ms. */
 const EMPTY_STEP_MS = 1000
@@ -120,9 +123,16 @@ export const makeFromNode = Effect.fnUntraced(function* (lane: Lane) {
     let sentAt = yield* Clock.currentTimeMillis
 
     const matchesOf = Effect.fnUntraced(function* (events: SourceBatch["events"], upTo: Cursor) {
-      const report = { ...emptyReport(), skipsPayloads: true }
+      const hits: Array<Found> = []
+      const report: MatchReport = {
+        ...emptyReport(),
+        onHit: (monitor, event, fields) => hits.push(options.typing.ofScanned(monitor, event, fields)),
+      }
       const { at } = lane.place
-      matchEvents(network, compiled, () => NO_SINKS, events, at, undefined, report)
+      for (let i = 0; i < events.length; i += SLICE) {
+        yield* awaitSlice
+        matchEvents(network, compiled, () => NO_SINKS, events.slice(i, i + SLICE), at, undefined, report)
+      }
       if (!lane.trustsFeed) {
         for (const failure of report.failures) {
           const { primary } = failure.cursor
@@ -137,10 +147,10 @@ export const makeFromNode = Effect.fnUntraced(function* (lane: Lane) {
             yield* lacking({ from: primary, to: primary }, `an event does not decode: ${reason}`, lost[0]!.id)
       }
       const isInRange = ({ cursor }: Pick<Found, "cursor">) => isAfter(cursor, at) && !isAfter(cursor, upTo)
-      const found: Array<Found> = report.matches.filter((match) => match.failure === undefined && isInRange(match))
+      const found = hits.filter(isInRange)
       // A recheck has found these, so a node may leave them out again.
       const late = yield* storage.lateMatches(network, { blocks: { from: at.primary, to: upTo.primary } })
-      const missing = ownLateMatches(late, snapshot).filter(isInRange).map(matchView)
+      const missing = ownLateMatches(late, snapshot).filter(isInRange).map(matchView).map(options.typing.ofStored)
       if (missing.length === 0) return found
       const ids = new Set(found.map(({ id }) => id))
       return [...found, ...missing.filter(({ id }) => !ids.has(id))].toSorted((a, b) =>
@@ -159,7 +169,6 @@ export const makeFromNode = Effect.fnUntraced(function* (lane: Lane) {
       const scanAnchor = fork === null ? null : (lane.scanAnchors.at(-1) ?? lane.place.scanAnchor)
       let begin = 0
       do {
-        yield* awaitSlice
         const end = endOfPiece(batch, begin)
         const last = end === batch.events.length ? batch.upTo : endOf(batch.events[end - 1]!.cursor.primary)
         const at = minCursor(last, to)
@@ -234,7 +243,10 @@ export const makeFromNode = Effect.fnUntraced(function* (lane: Lane) {
     if (late.length === 0 || options.isTable) return void (lane.place = place)
     const items = late.map((one): Found => {
       const match = matchView(one)
-      return { ...match, stored: { match, life: one.life, late: true, isRetraction: false, place: lane.place } }
+      return {
+        ...options.typing.ofStored(match),
+        stored: { match, life: one.life, late: true, isRetraction: false, place: lane.place },
+      }
     })
     yield* lane.send(items, place)
   })

@@ -1,30 +1,18 @@
 /* Turns the steps of lanes into the items of `Feed.stream`, which has retractions in place of undos. */
-import { Result, Stream } from "effect"
-import { matchesOf } from "../actions/define/match.ts"
-import { eventReader } from "../actions/define/payload.ts"
+import { Stream } from "effect"
 import { StalePosition } from "../definitions/error.ts"
 import { type Cursor, isAfter } from "../model/cursor.ts"
-import type { TypedMonitor } from "../plugin/typed-monitor.ts"
 import type { FeedEvent } from "./event.ts"
-import { UnreadableMatch } from "../history/feed/typed.ts"
+import type { UnreadableMatch } from "../history/feed/typed.ts"
 import type { Followed, FollowError } from "./follow.ts"
 import { type Found, justBefore } from "./lane.ts"
 import type { Place } from "./position.ts"
+import { unreadableOf } from "./typed-match.ts"
 
 type Item = FeedEvent<unknown>
 
 /** The most matches of one network that are remembered for their retraction. */
 const MAX_REMEMBERED = 50_000
-
-/** Returns a function that decodes the event of a match with its monitor's types. `position` is the one after the match. */
-export const makeEventDecoder = (monitors: ReadonlyArray<TypedMonitor>) => {
-  const readers = new Map(monitors.map((monitor) => [monitor.id, eventReader(matchesOf(monitor).schema)]))
-  return ({ id: matchId, monitor, event }: Found, position: string | null): Result.Result<unknown, UnreadableMatch> => {
-    const decoded = readers.get(monitor)!(event)
-    if (Result.isSuccess(decoded)) return decoded as Result.Result<unknown, never>
-    return Result.fail(new UnreadableMatch({ monitor, matchId, position, reason: decoded.failure }))
-  }
-}
 
 /** The matches of one network that a reader holds, from where a reorg can replace blocks that came from the node. */
 class Remembered {
@@ -61,11 +49,9 @@ const placeAfter = (end: Place, { cursor }: Found, next: Found): Place => {
 }
 
 export const itemsOf = (
-  monitors: ReadonlyArray<TypedMonitor>,
   steps: Stream.Stream<Followed, FollowError>,
   after: string | null,
 ): Stream.Stream<Item, FollowError | UnreadableMatch> => {
-  const decode = makeEventDecoder(monitors)
   const remembered = new Map<string, Remembered>()
   let lastPosition = after
 
@@ -98,11 +84,11 @@ export const itemsOf = (
     const memory = remembered.get(network)
 
     for (const [i, found] of step.items.entries()) {
-      const { id, monitor, cursor, time, stored } = found
+      const { id, monitor, event, cursor, time, stored } = found
       const next = step.items[i + 1]
       const position = positionAt(next === undefined ? end : (stored?.place ?? placeAfter(end!, found, next)))
-      const event = decode(found, position)
-      if (Result.isFailure(event)) return Stream.concat(Stream.fromArray(items), Stream.fail(event.failure))
+      const unreadable = unreadableOf(found, position)
+      if (unreadable !== null) return Stream.concat(Stream.fromArray(items), Stream.fail(unreadable))
       const { life = 1, late = false } = stored ?? {}
       const match = {
         type: "match" as const,
@@ -110,7 +96,7 @@ export const itemsOf = (
         monitor,
         network,
         ...stored?.match,
-        event: event.success,
+        event,
         cursor,
         time,
         position,

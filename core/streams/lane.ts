@@ -15,20 +15,15 @@
 import { Effect } from "effect"
 import { Signal } from "../base/signal.ts"
 import { type Cursor, endOf, isAfter, maxCursor, minCursor, startOf } from "../model/cursor.ts"
-import type { JsonObject } from "../model/fields.ts"
 import type { MatchView } from "../definitions/views.ts"
 import type { Anchor } from "../plugin/contract/source.ts"
 import type { NetworkSnapshot } from "../storage/operations/streams.ts"
 import type { Scannable } from "./monitors.ts"
 import type { Place } from "./position.ts"
+import type { TypedMatch, Typing } from "./typed-match.ts"
 
-/** A match whose event is still JSON, or its retraction. */
-export interface Found {
-  readonly id: string
-  readonly monitor: string
-  readonly cursor: Cursor
-  readonly time: number | null
-  readonly event?: JsonObject | undefined
+/** A match, or its retraction. */
+export interface Found extends TypedMatch {
   /** What the feed adds. Missing if the match was scanned. */
   readonly stored?: {
     readonly match: MatchView
@@ -66,6 +61,7 @@ export interface LaneOptions {
   readonly own: ReadonlyArray<Scannable> | null
   /** Whether the reader gets each match once and in order, with an undo in place of retractions and late matches. */
   readonly isTable: boolean
+  readonly typing: Typing
   readonly journalDepth: () => number
   readonly emit: (step: Step) => Effect.Effect<unknown>
 }

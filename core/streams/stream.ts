@@ -126,7 +126,7 @@ export const streamOf = <M extends TypedMonitor | ReadonlyArray<TypedMonitor>>(
       const steps = yield* feed.follow(request)
       const items: Stream.Stream<FeedEvent<unknown>, StreamError> = steps === null
         ? fromFeed(feed, request)
-        : itemsOf(request.monitors, steps, request.after)
+        : itemsOf(steps, request.after)
       return items as Stream.Stream<FeedEventOf<M>, StreamError>
     }),
   )

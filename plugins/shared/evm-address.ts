@@ -1,13 +1,20 @@
-import { BoundedMap } from "../../core/base/bounded-map.ts"
 import type { AddressFormat } from "../../core/plugin/index.ts"
 import { keccak } from "./keccak.ts"
 
 const HEX_ADDRESS = /^0x[0-9a-fA-F]{40}$/
 
-/** The size of the checksum cache. Hashing each time would cost more than the rest of a match's JSON. */
-const REMEMBERED = 16_384
+/**
+ * The checksums of recent addresses, because hashing each time would cost more than the rest of a match's JSON. An address has
+ * one slot, which its last digits choose. Evicting from a `Map` would cost half as much as the hash.
+ */
+const SLOTS = 16_384
+const remembered = Array.from({ length: SLOTS }, () => ({ canonical: null as string | null, shown: "" }))
 
-const checksums = new BoundedMap<string, string>(REMEMBERED)
+/** The address whose checksum is being written, and its digits. Writing is synchronous, so all calls share them. */
+const scratch = Buffer.alloc(42)
+const scratchDigits = scratch.subarray(2)
+
+const [LOWER_A, UPPER_A, EIGHT] = [0x61, 0x41, 0x38]
 
 /**
  * Writes an address with the checksum of EIP-55: a letter is upper case if the digit at its place in the hash is 8 or
@@ -15,21 +22,21 @@ const checksums = new BoundedMap<string, string>(REMEMBERED)
  */
 const withChecksum = (address: string): string => {
   if (!HEX_ADDRESS.test(address)) throw new Error(`Address "${address}" is invalid.`)
-  const digits = address.slice(2).toLowerCase()
-  const hash = keccak(Buffer.from(digits))
-  const cased = (letter: string, i: number) =>
-    hash[i >> 1]! & (i % 2 === 0 ? 0x80 : 0x08) ? letter.toUpperCase() : letter
-  return `0x${digits.replace(/[a-f]/g, cased)}`
+  scratch.write(address.toLowerCase(), "latin1")
+  const hash = keccak(scratchDigits)
+  for (let i = 0; i < scratchDigits.length; i++)
+    if (scratchDigits[i]! >= LOWER_A && hash.charCodeAt(i) >= EIGHT) scratchDigits[i]! += UPPER_A - LOWER_A
+  return scratch.toString("latin1")
 }
 
 /** The checksummed form of a canonical address. */
 const checksum = (canonical: string): string => {
-  let shown = checksums.get(canonical)
-  if (shown === undefined) {
-    shown = withChecksum(canonical)
-    checksums.set(canonical, shown)
+  const slot = remembered[Number.parseInt(canonical.slice(-4), 16) & (SLOTS - 1)]!
+  if (slot.canonical !== canonical) {
+    slot.shown = withChecksum(canonical)
+    slot.canonical = canonical
   }
-  return shown
+  return slot.shown
 }
 
 /** Addresses are lower case internally and checksummed for display. Mixed-case input must have the right checksum. */

@@ -13,7 +13,7 @@ const BITS = 8 * BYTES
 
 /** The numbers of a value's three bits, as the digits of one number in base `BITS`. */
 const positionsOf = (value: string): number => {
-  const digest = keccak(Buffer.from(value.slice(2), "hex"))
+  const digest = Buffer.from(keccak(Buffer.from(value.slice(2), "hex")), "hex")
   let positions = 0
   for (let j = 0; j < BITS_EACH; j++)
     positions = positions * BITS + (((digest[2 * j]! << 8) | digest[2 * j + 1]!) % BITS)
