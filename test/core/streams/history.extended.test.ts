@@ -6,6 +6,7 @@ import { onLogs } from "../../../server/devnet/simulated/faults/answers.ts"
 import { noBlockZero } from "../../../server/devnet/simulated/faults/first-block.ts"
 import { transfer } from "../../../server/devnet/simulated/transfer.ts"
 import { startFront, take as takeChanges } from "../../client/follow/support.ts"
+import { created, CREATED, FACTORY } from "../../support/factory.ts"
 import { describeEachDatabase } from "../../support/suites/databases.ts"
 import { waitFor, waitUntil } from "../../support/wait.ts"
 import { JOURNAL_DEPTH, makeService, range, Table, transfersOf } from "./service.ts"
@@ -169,6 +170,24 @@ describe("a table", () => {
     }),
   )
 
+  it.live("has the contracts that a factory created before its first block, in its history and later", () =>
+    Effect.gen(function* () {
+      const { start, pay, chain } = yield* makeService()
+      const table = new Table()
+      chain.mine(1, [created(1)])
+      pay(1, [1, 2])
+      chain.mine(1, [created(2)])
+      pay(2, [3])
+      chain.mine(100)
+      const address = { factory: { address: FACTORY, event: CREATED, param: "pool", start: 1 } }
+      const kept = yield* (yield* start([transfersOf("pools", [], { address })])).keep(table, { from: 5 })
+      yield* kept.until(2, 3)
+      chain.mine(1, [created(3)])
+      for (const token of [1, 2, 3, 4]) pay(token, [10 + token])
+      yield* kept.until(2, 3, 11, 12, 13)
+    }),
+  )
+
   it.live("is live only once it is current on both networks", () =>
     Effect.gen(function* () {
       const { start, pay, chains, nodes } = yield* makeService()
@@ -270,6 +289,7 @@ describe("a scan", () => {
       yield* server.catchUp(scanned, [1, 2, 2, 3, 3], { from: 0 })
       const matchesOf = ({ batches }: Table) => batches.flatMap(({ matches }) => matches.map((match) => ({ ...match })))
       assert.deepStrictEqual(matchesOf(scanned), matchesOf(stored))
+      assert.match(matchesOf(scanned)[0]!.id, /^[\da-f]{64}$/)
     }),
   )
 
