@@ -3,18 +3,17 @@ import { Feed, type StreamError } from "blockwatcher"
 import type { Ledger } from "./ledger.ts"
 import { transfers } from "./transfers.ts"
 
-/** Keeps the ledger equal to the chain. It continues after the last stored item, and runs until it is interrupted. */
+/** A balance is the sum of all transfers, so start no later than the block in which the token was deployed. */
+const FIRST_BLOCK = 1
+
+/**
+ * Keeps the ledger equal to the chain, until it is interrupted. If another process has written first, the ledger refuses a
+ * batch, and a new Stream continues from that process's position.
+ */
 export const followTransfers = (ledger: Ledger): Effect.Effect<void, StreamError, Feed> =>
-  Stream.suspend(() => Feed.stream(transfers, { from: "beginning", after: ledger.position() })).pipe(
-    Stream.runForEach((item) => Effect.sync(() => ledger.apply(item))),
-    Effect.catchTag("StalePosition", (error) => {
-      const { resets = [], resume } = error
-      // Without `resume`, items are missing. The balances would be wrong, so the program stops.
-      if (resume === undefined) return Effect.fail(error)
-      // blockwatcher's database was restored from a backup, and reads the blocks since then again.
-      return Effect.andThen(
-        Effect.sync(() => ledger.reset(resets, resume)),
-        followTransfers(ledger),
-      )
-    }),
+  Stream.suspend(() =>
+    Feed.batches(transfers, { from: FIRST_BLOCK, after: ledger.position(), ifChanged: "rebuild" }),
+  ).pipe(
+    Stream.runForEachWhile((batch) => Effect.sync(() => ledger.apply(batch))),
+    Effect.forever,
   )

@@ -1,17 +1,12 @@
 /*
  * The program's own tables, in SQLite. They stay correct through restarts and reorgs because of two rules:
  *
- * 1. An item of the feed and its position are stored in one transaction, so a crash stores both or neither.
- * 2. Each counted transfer is stored under the id of its match. A match can come again, for example after a rewind, and
- *    is then ignored. So is the retraction of a match that was never counted.
+ * 1. A batch and its position are stored in one transaction, so a crash stores both or neither.
+ * 2. Each counted transfer is kept with its place in the chain, so that an undo can subtract it again.
  */
 import type { DatabaseSync } from "node:sqlite"
-import type { FeedEvent, PayloadOf, StalePosition } from "blockwatcher"
+import type { BatchMatchOf, Cursor, FeedBatch } from "blockwatcher"
 import type { transfers } from "./transfers.ts"
-
-type Item = FeedEvent<PayloadOf<typeof transfers>>
-
-type Reset = NonNullable<StalePosition["resets"]>[number]
 
 /** A row of `counted`. Amounts are stored as text, because they exceed SQLite's integers. */
 type CountedTransfer = { token: string; sender: string; recipient: string; amount: string }
@@ -24,7 +19,8 @@ const ZERO_ADDRESS = "0x0000000000000000000000000000000000000000"
 const TABLES = `
   create table if not exists balances (token text, holder text, amount text not null, primary key (token, holder));
   create table if not exists counted (
-    id text primary key, network text, block integer, place integer, token text, sender text, recipient text, amount text
+    network text, block integer, place integer, token text, sender text, recipient text, amount text,
+    primary key (network, block, place)
   );
   create table if not exists progress (id integer primary key check (id = 1), position text not null)`
 
@@ -36,10 +32,10 @@ export class Ledger {
     database.exec(TABLES)
   }
 
-  /** The position of the last item that was stored, or undefined at the first start. */
-  position(): string | undefined {
+  /** The position of the last batch that was stored, or null at the first start. */
+  position(): string | null {
     const row = this.#database.prepare("select position from progress").get()
-    return row?.["position"] as string | undefined
+    return (row?.["position"] as string | undefined) ?? null
   }
 
   /** All balances that are not zero. */
@@ -49,39 +45,35 @@ export class Ledger {
       .all() as Array<Balance>
   }
 
-  /** Counts a match, or takes back a retracted one. */
-  apply(item: Item): void {
-    this.#commitAt(item.position, () => (item.type === "match" ? this.#count(item) : this.#takeBack(item)))
-  }
-
-  /** Takes back the transfers that a restored blockwatcher no longer knows. Those that are still on the chain come again. */
-  reset(resets: ReadonlyArray<Reset>, position: string): void {
-    const forget = this.#database.prepare(
-      "delete from counted where network = ? and (block, place) > (?, ?) returning *",
-    )
-    this.#commitAt(position, () => {
-      for (const { network, after } of resets) this.#undo(forget.all(network, after.primary, after.secondary))
-    })
-  }
-
-  #count({ id, network, cursor, event }: Item): void {
-    const { from, to, value } = event.args
-    const { changes } = this.#database
-      .prepare("insert or ignore into counted values (?, ?, ?, ?, ?, ?, ?, ?)")
-      .run(id, network, cursor.primary, cursor.secondary, event.address, from, to, String(value))
-    const isNew = changes > 0
-    if (isNew) this.#move(event.address, from, to, value)
-  }
-
-  #takeBack({ id }: Item): void {
-    this.#undo(this.#database.prepare("delete from counted where id = ? returning *").all(id))
-  }
-
-  /** Reverses the transfers in these rows of `counted`. */
-  #undo(rows: Array<unknown>): void {
-    for (const { token, sender, recipient, amount } of rows as Array<CountedTransfer>) {
-      this.#move(token, recipient, sender, BigInt(amount))
+  /** Stores a batch with its position. Returns false, and changes nothing, if another process has written first. */
+  apply({ network, undo, matches, previous, position }: FeedBatch<typeof transfers>): boolean {
+    this.#database.exec("begin immediate")
+    try {
+      if (this.position() !== previous) return false
+      if (undo !== null) this.#undo(network, undo)
+      for (const match of matches) this.#count(match)
+      this.#database.prepare("insert or replace into progress values (1, ?)").run(position)
+      this.#database.exec("commit")
+      return true
+    } finally {
+      if (this.#database.isTransaction) this.#database.exec("rollback")
     }
+  }
+
+  #count({ network, cursor, event }: BatchMatchOf<typeof transfers>): void {
+    const { from, to, value } = event.args
+    this.#database
+      .prepare("insert into counted values (?, ?, ?, ?, ?, ?, ?)")
+      .run(network, cursor.primary, cursor.secondary, event.address, from, to, String(value))
+    this.#move(event.address, from, to, value)
+  }
+
+  /** Reverses a network's transfers after a cursor. */
+  #undo(network: string, after: Cursor): void {
+    const rows = this.#database
+      .prepare("delete from counted where network = ? and (block, place) > (?, ?) returning *")
+      .all(network, after.primary, after.secondary) as Array<CountedTransfer>
+    for (const { token, sender, recipient, amount } of rows) this.#move(token, recipient, sender, BigInt(amount))
   }
 
   #move(token: string, from: string, to: string, amount: bigint): void {
@@ -93,18 +85,5 @@ export class Ledger {
     const row = this.#database.prepare("select * from balances where token = ? and holder = ?").get(token, holder)
     const balance = BigInt((row as Balance | undefined)?.amount ?? 0) + amount
     this.#database.prepare("insert or replace into balances values (?, ?, ?)").run(token, holder, String(balance))
-  }
-
-  /** Runs `change` and saves the position, in one transaction. */
-  #commitAt(position: string, change: () => void): void {
-    this.#database.exec("begin")
-    try {
-      change()
-      this.#database.prepare("insert or replace into progress values (1, ?)").run(position)
-      this.#database.exec("commit")
-    } catch (error) {
-      this.#database.exec("rollback")
-      throw error
-    }
   }
 }

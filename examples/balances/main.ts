@@ -12,8 +12,7 @@ import { transfers } from "./transfers.ts"
 const local = defineNetwork({
   id: "local",
   module: evmRpc,
-  // A balance is the sum of all transfers, so start no later than the block in which the token was deployed.
-  config: { chain_id: 31337, url: Config.Redacted("RPC_URL"), start: 1, confirmations: 0 },
+  config: { chain_id: 31337, url: Config.Redacted("RPC_URL"), confirmations: 0 },
 })
 
 mkdirSync("data", { recursive: true })

@@ -1,6 +1,6 @@
 import { evmEvent } from "blockwatcher/plugins/evm-rpc"
 
-/** The transfers of every ERC-20 token. Add `address` to follow one token. It needs no sink, because the feed has every match. */
+/** The transfers of every ERC-20 token. Add `address` to follow one token. A table needs no sink. */
 export const transfers = evmEvent({
   id: "transfers",
   network: "local",

@@ -3,7 +3,7 @@ import { mkdirSync } from "node:fs"
 import { DatabaseSync } from "node:sqlite"
 import { NodeRuntime } from "@effect/platform-node"
 import { Effect, Layer, Redacted, Stream } from "effect"
-import { Feed, type StreamError } from "blockwatcher"
+import { Feed } from "blockwatcher"
 import { GraphqlServer } from "blockwatcher/server"
 import { monitors, sales } from "./monitors.ts"
 import { Owners } from "./owners.ts"
@@ -15,18 +15,13 @@ const PAGE_TOKEN = "storefront-public-token"
 mkdirSync("data", { recursive: true })
 const owners = new Owners(new DatabaseSync("data/owners.db"))
 
-const follow = (): Effect.Effect<void, StreamError, Feed> =>
-  Feed.stream(monitors, { from: "beginning", after: owners.position() }).pipe(
-    Stream.runForEach((item) => Effect.sync(() => owners.apply(item))),
-    Effect.catchTag("StalePosition", (error) => {
-      const { resets = [], resume } = error
-      // Without `resume`, items are missing. The owners would be wrong, so the program stops.
-      if (resume === undefined) return Effect.fail(error)
-      // blockwatcher's database was restored from a backup, and reads the blocks since then again.
-      owners.reset(resets, resume)
-      return follow()
-    }),
-  )
+/** If another process has written first, `apply` refuses a batch, and a new Stream continues from that position. */
+const follow = Stream.suspend(() =>
+  Feed.batches(monitors, { from: "beginning", after: owners.position(), ifChanged: "rebuild" }),
+).pipe(
+  Stream.runForEachWhile((batch) => Effect.sync(() => owners.apply(batch))),
+  Effect.forever,
+)
 
 const server = GraphqlServer.layer({
   port: Number(process.env["PORT"] ?? 4000),
@@ -34,4 +29,4 @@ const server = GraphqlServer.layer({
     Redacted.value(token) === PAGE_TOKEN ? { name: "storefront", scope: "subscribe", monitors: [sales.id] } : null,
 })
 
-follow().pipe(Effect.provide(Layer.provideMerge(server, runtime)), NodeRuntime.runMain)
+follow.pipe(Effect.provide(Layer.provideMerge(server, runtime)), NodeRuntime.runMain)

@@ -2,36 +2,31 @@
  * The owner of each token, and the price that they paid, in SQLite.
  *
  * An owner is never overwritten. Each match is a row of `moves`, and the view `owners` shows the newest move of each
- * token in the chain's order. That gives the same result whatever happens to the feed:
- *
- * - A retraction deletes its row, which brings the previous owner back.
- * - A match that comes again has the same id, and is ignored.
- * - A `late` match, as from a backfill, cannot replace a newer owner.
+ * token. So an undo only deletes rows, which brings the previous owners back.
  */
 import type { DatabaseSync } from "node:sqlite"
-import type { FeedEventOf, StalePosition } from "blockwatcher"
+import type { BatchMatchOf, Cursor, FeedBatch } from "blockwatcher"
 import type { monitors } from "./monitors.ts"
 
-type Item = FeedEventOf<typeof monitors>
-
-type Reset = NonNullable<StalePosition["resets"]>[number]
+type Match = BatchMatchOf<typeof monitors>
 
 // Token ids and prices are text, because they exceed SQLite's integers.
 const TABLES = `
   create table if not exists moves (
     id text primary key, network text, block integer, place integer, token text, owner text, price text
   );
+  create index if not exists moves_in_order on moves (network, block, place);
   create index if not exists moves_of_token on moves (token, block, place);
   create view if not exists owners as select token, owner, price from moves m
     where not exists (select 1 from moves where token = m.token and (block, place) > (m.block, m.place))
     and owner <> '0x0000000000000000000000000000000000000000';
   create table if not exists progress (id integer primary key check (id = 1), position text not null)`
 
-/** Comparing `monitor` tells TypeScript which event the item has. */
-const moveOf = (item: Item) =>
-  item.monitor === "sales"
-    ? { owner: item.event.args.buyer, price: String(item.event.args.price) }
-    : { owner: item.event.args.to, price: null }
+/** Comparing `monitor` tells TypeScript which event the match has. */
+const moveOf = (match: Match) =>
+  match.monitor === "sales"
+    ? { owner: match.event.args.buyer, price: String(match.event.args.price) }
+    : { owner: match.event.args.to, price: null }
 
 export class Owners {
   readonly #database: DatabaseSync
@@ -43,47 +38,38 @@ export class Owners {
     database.exec(TABLES)
   }
 
-  /** The position of the last item that was stored, or undefined at the first start. */
-  position(): string | undefined {
+  /** The position of the last batch that was stored, or null at the first start. */
+  position(): string | null {
     const row = this.#database.prepare("select position from progress").get()
-    return row?.["position"] as string | undefined
+    return (row?.["position"] as string | undefined) ?? null
   }
 
-  /** Stores a match, or deletes a retracted one. */
-  apply(item: Item): void {
-    this.#commitAt(item.position, () => (item.type === "match" ? this.#insert(item) : this.#delete(item)))
+  /** Stores a batch with its position. Returns false, and changes nothing, if another process has written first. */
+  apply({ network, undo, matches, previous, position }: FeedBatch<typeof monitors>): boolean {
+    this.#database.exec("begin immediate")
+    try {
+      if (this.position() !== previous) return false
+      if (undo !== null) this.#undo(network, undo)
+      for (const match of matches) this.#insert(match)
+      this.#database.prepare("insert or replace into progress values (1, ?)").run(position)
+      this.#database.exec("commit")
+      return true
+    } finally {
+      if (this.#database.isTransaction) this.#database.exec("rollback")
+    }
   }
 
-  /** Deletes the moves that a restored blockwatcher no longer knows. Those that are still on the chain come again. */
-  reset(resets: ReadonlyArray<Reset>, position: string): void {
-    const forget = this.#database.prepare("delete from moves where network = ? and (block, place) > (?, ?)")
-    this.#commitAt(position, () => {
-      for (const { network, after } of resets) forget.run(network, after.primary, after.secondary)
-    })
-  }
-
-  #insert(item: Item): void {
-    const { id, network, cursor, event } = item
-    const { owner, price } = moveOf(item)
+  #insert(match: Match): void {
+    const { id, network, cursor, event } = match
+    const { owner, price } = moveOf(match)
     this.#database
-      .prepare("insert or ignore into moves values (?, ?, ?, ?, ?, ?, ?)")
+      .prepare("insert into moves values (?, ?, ?, ?, ?, ?, ?)")
       .run(id, network, cursor.primary, cursor.secondary, String(event.args.tokenId), owner, price)
   }
 
-  #delete({ id }: Item): void {
-    this.#database.prepare("delete from moves where id = ?").run(id)
-  }
-
-  /** Runs `change` and saves the position in one transaction, so that a crash stores both or neither. */
-  #commitAt(position: string, change: () => void): void {
-    this.#database.exec("begin")
-    try {
-      change()
-      this.#database.prepare("insert or replace into progress values (1, ?)").run(position)
-      this.#database.exec("commit")
-    } catch (error) {
-      this.#database.exec("rollback")
-      throw error
-    }
+  #undo(network: string, after: Cursor): void {
+    this.#database
+      .prepare("delete from moves where network = ? and (block, place) > (?, ?)")
+      .run(network, after.primary, after.secondary)
   }
 }

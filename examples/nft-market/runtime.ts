@@ -6,7 +6,7 @@ import { monitors } from "./monitors.ts"
 const local = defineNetwork({
   id: "local",
   module: evmRpc,
-  // A token may not have moved since its mint, so start no later than the block in which the collection was deployed.
+  // The block in which the collection was deployed. The table could begin earlier than the network, but sales.html can't.
   config: { chain_id: 31337, url: Config.Redacted("RPC_URL"), start: 1, confirmations: 0 },
 })
 

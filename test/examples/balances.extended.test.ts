@@ -2,13 +2,13 @@
  * Plays all that can repeat, retract or lose an item of the feed against the consumer of examples/balances, in an order
  * that a seed chooses. Most steps do not wait for the runtime or the consumer, so they hit them at any point.
  *
- * The operator does what the manual asks: a rewind or backfill is repeated after a restore, and a network is deleted only
- * once its items are read. The balances must then equal the chain's, and only a trim of unread items may stop the consumer.
+ * The balances must then equal the chain's, and nothing may stop the consumer. The example of 0.13.0 runs here too. For its
+ * sake a rewind is repeated after a restore, and a network is deleted only once its items are read.
  */
 import { DatabaseSync } from "node:sqlite"
 import { assert, it } from "@effect/vitest"
 import { Cause, Effect, Exit, Fiber } from "effect"
-import { endOf, StalePosition, type StreamError } from "blockwatcher"
+import { endOf, type StreamError } from "blockwatcher"
 import { evmEvent } from "blockwatcher/plugins/evm-rpc"
 import { followTransfers } from "../../examples/balances/follow.ts"
 import { Ledger } from "../../examples/balances/ledger.ts"
@@ -20,17 +20,17 @@ import { casesOf, type Choices, choices } from "../support/seed.ts"
 import { type DATABASES, describeEachDatabase } from "../support/suites/databases.ts"
 import { waitFor, waitUntil } from "../support/wait.ts"
 
-/** The network's first block. Earlier transfers count once they are backfilled. */
-const START = 6
+/** The first block of the network and of the example. */
+const START = 1
 
 /** Shares the feed with the example's monitor, so that the positions have holes. */
 const otherMonitor = evmEvent({ id: "other", network: NETWORK, address: addressOf(1), event: TRANSFER, sinks: [] })
 
 /** The balances that follow from the chain's logs, as "token holder amount". It shares no code with the example. */
-const balancesOnChain = (chain: SimulatedChain, firstBlock: number): ReadonlyArray<string> => {
+const balancesOnChain = (chain: SimulatedChain): ReadonlyArray<string> => {
   const balances = new Map<string, bigint>()
   const add = (account: string, amount: bigint) => balances.set(account, (balances.get(account) ?? 0n) + amount)
-  for (const { address, topics, data } of chain.fromGenesis.slice(firstBlock).flatMap((block) => block.logs)) {
+  for (const { address, topics, data } of chain.fromGenesis.slice(START).flatMap((block) => block.logs)) {
     add(`${address} 0x${topics[1]!.slice(-40)}`, -BigInt(data))
     add(`${address} 0x${topics[2]!.slice(-40)}`, BigInt(data))
   }
@@ -58,7 +58,6 @@ const play = Effect.fnUntraced(function* (database: (typeof DATABASES)[number], 
   const ledger = new Ledger(tables)
   const played: Array<string> = []
   let consumer: Fiber.Fiber<void, StreamError> | null = null
-  let firstBlock = START
   let nextMarker = 100
   yield* scene.caughtUp
   let backup = { file: yield* scene.backUp, rewoundTo: Infinity }
@@ -88,7 +87,7 @@ const play = Effect.fnUntraced(function* (database: (typeof DATABASES)[number], 
   const backfill = Effect.gen(function* () {
     yield* scene.caughtUp
     yield* backfillEnded
-    yield* scene.resources().backfillMonitor(transfers.id, { from: firstBlock })
+    yield* scene.resources().backfillMonitor(transfers.id, { from: START })
   })
 
   const rewindTo = Effect.fnUntraced(function* (block: number) {
@@ -108,29 +107,8 @@ const play = Effect.fnUntraced(function* (database: (typeof DATABASES)[number], 
       return ledger.balances().some(({ holder }) => holder.toLowerCase() === addressOf(marker))
     })
     const balances = ledger.balances().map(({ token, holder, amount }) => `${token} ${holder} ${amount}`.toLowerCase())
-    assert.deepStrictEqual(balances.toSorted(), balancesOnChain(chain, firstBlock), `after ${played.join(", ")}`)
+    assert.deepStrictEqual(balances.toSorted(), balancesOnChain(chain), `after ${played.join(", ")}`)
     yield* scene.caughtUp
-  })
-
-  const feedState = Effect.suspend(() => Effect.map(scene.storage().feedStates(NETWORK), ([state]) => state!))
-
-  const emptyLedger = () => tables.exec("delete from balances; delete from counted; delete from progress")
-
-  /**
-   * If items after this position of the feed were trimmed, the consumer must stop. The operator then builds its tables
-   * again, from the oldest kept item and a rewind.
-   */
-  const expectGapIfTrimmedAfter = Effect.fnUntraced(function* (position: number) {
-    const { trims } = yield* feedState
-    if (!trims.some((trim) => trim.monitor === transfers.id && trim.position > position)) return
-    played.push("(gap)")
-    const error = yield* Effect.flip(scene.withFeed(followTransfers(ledger)))
-    assert(error instanceof StalePosition && error.resume === undefined, error.message)
-    emptyLedger()
-    ledger.reset([], error.oldest)
-    yield* rewindTo(START - 1)
-    yield* backfill
-    yield* settle
   })
 
   const backUp = Effect.map(scene.backUp, (file) => {
@@ -164,23 +142,17 @@ const play = Effect.fnUntraced(function* (database: (typeof DATABASES)[number], 
     restart: Effect.andThen(killConsumer, scene.restart(Effect.sync(() => chain.mine(2, someTransfers)))),
     lateStart: Effect.gen(function* () {
       yield* killConsumer
-      emptyLedger()
-      yield* expectGapIfTrimmedAfter(0)
+      tables.exec("delete from balances; delete from counted; delete from progress")
     }),
     rewind: Effect.suspend(() => rewindTo(random.between(START - 1, chain.head.number - 1))),
-    backfill: Effect.suspend(() => {
-      firstBlock = random.between(1, firstBlock)
-      return backfill
-    }),
+    backfill,
     trimReadItems: Effect.andThen(settle, scene.trim),
     trimWhileDown: Effect.gen(function* () {
       yield* settle
       yield* killConsumer
-      const lastRead = (yield* feedState).position
       chain.mine(random.between(1, 2 * JOURNAL_DEPTH), someTransfers)
       yield* scene.caughtUp
       yield* scene.trim
-      yield* expectGapIfTrimmedAfter(lastRead)
     }),
     restore,
     // The consumer holds a dropped block that the backup has, and one that it lacks. Only a reset takes back the second.

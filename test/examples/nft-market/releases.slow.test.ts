@@ -10,13 +10,14 @@ import { type Move, startMarket } from "./market.ts"
 
 const ROUNDS_PER_KILL = 5
 
-/** A program that runs one call of `resources`, as the error's text gives it, beside the example's runtime. */
-const programOf = (call: string) => `
+/** Gives the feed, and so the page, the sales from before their monitor. */
+const BACKFILL = `
   import { Effect } from "effect"
   import { Resources } from "blockwatcher"
   import { runtime } from "./runtime.ts"
 
-  await Effect.runPromise(Effect.provide(Resources.use((resources) => ${call}), runtime))`
+  const backfill = Resources.use((resources) => resources.backfillMonitor("sales", { from: 1 }))
+  await Effect.runPromise(Effect.provide(backfill, runtime))`
 
 it.live(`the owners and the page equal the chain after reorgs, kills and an added monitor (seed ${seed})`, () =>
   Effect.gen(function* () {
@@ -70,17 +71,11 @@ it.live(`the owners and the page equal the chain after reorgs, kills and an adde
       changeChain()
     })
 
-    const untilItFails = Effect.gen(function* () {
-      const program = yield* market.launch()
-      expect(yield* program.ended).toBe(1)
-      return program.output.stdout + program.output.stderr
-    })
-
     const secondRelease = readFileSync(join(market.cwd, "monitors.ts"), "utf8")
     const firstRelease = secondRelease.replace("[transfers, sales]", "[transfers]")
     assert.notStrictEqual(firstRelease, secondRelease)
 
-    // Only a backfill can find the price of this token, and the late sale of the other must not undo its gift.
+    // Only a rebuild can find the price of this token, and the backfilled sale of the other must not undo its gift.
     market.mine({ token: 98, to: 1, sale: { price: 5, note: "" } }, { token: 99, to: 1, sale: { price: 6, note: "" } })
     market.mine({ token: 99, to: 2 })
     for (let empty = 0; empty < 4; empty++) market.mine()
@@ -89,10 +84,9 @@ it.live(`the owners and the page equal the chain after reorgs, kills and an adde
     yield* runAndKill(["token", "owner"])
 
     yield* writeFiles(market.cwd, { "monitors.ts": secondRelease })
-    expect(yield* untilItFails).toContain("drop the saved position")
-    market.sql("delete from progress")
-    const call = /Call `(resources\.backfillMonitor\(.*?\))`/.exec(yield* untilItFails)![1]!
-    yield* writeFiles(market.cwd, { "repair.ts": programOf(call) })
+    yield* runAndKill(["token", "owner", "price"])
+
+    yield* writeFiles(market.cwd, { "repair.ts": BACKFILL })
     const repair = yield* market.launch("repair.ts")
     expect(yield* repair.ended, repair.output.stderr).toBe(0)
 
