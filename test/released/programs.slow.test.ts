@@ -33,4 +33,5 @@ rerunFor("0.13.0", [
   "plugins/shared/events/guide.extended.test.ts",
   "plugins/shared/events/outbox.extended.test.ts",
   "plugins/shared/kits.extended.test.ts",
+  "released/stream-table.ts",
 ])
