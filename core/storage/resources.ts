@@ -208,7 +208,7 @@ const putMonitors = async (em: EntityManager, monitors: ReadonlyArray<StoredMoni
     const continued = isSameRevision && isEnabled(before.definition) ? before : null
     const from = definition.enabled && continued !== null ? progressOf(continued).effectiveFrom : effectiveFrom
     // A new monitor has missed all blocks so far. Those that an edited one has missed mean nothing on another network.
-    const missed: { readonly missedFrom?: number | null | undefined; readonly missedTo?: number | null | undefined } =
+    const missed: Partial<Record<"missedFrom" | "missedTo" | "firstMissedTo", number | null | undefined>> =
       before === null ? { missedFrom: 0 } : before.network === definition.network ? before : {}
     rows.set(definition.id, {
       id: definition.id,
@@ -221,6 +221,7 @@ const putMonitors = async (em: EntityManager, monitors: ReadonlyArray<StoredMoni
       skipped: (continued === null ? skipped && JSON.stringify(skipped) : continued.skipped) ?? null,
       missed_from: missed.missedFrom ?? null,
       missed_to: missed.missedTo ?? from?.primary ?? null,
+      first_missed_to: missed.firstMissedTo ?? null,
     })
   }
   await upsert(em, "monitors", "id", [...rows.values()])

@@ -73,7 +73,7 @@ const takeProgress = (native: Native): void => {
   }
   native.exec(`UPDATE main.monitors AS b
     SET effective_primary = r.effective_primary, effective_secondary = r.effective_secondary, skipped = r.skipped,
-      missed_from = r.missed_from, missed_to = r.missed_to
+      missed_from = r.missed_from, missed_to = r.missed_to, first_missed_to = r.first_missed_to
     FROM replaced.monitors r
     WHERE (r.id, r.network, r.match_revision) = (b.id, b.network, b.match_revision) AND r.network NOT IN temp.deleted
     AND ${HAS_NO_GAP}`)

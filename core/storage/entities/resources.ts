@@ -25,6 +25,7 @@ export const MonitorEntity = defineEntity({
     skipped: p.text().nullable(),
     missedFrom: p.bigint("number").fieldName("missed_from").nullable(),
     missedTo: p.bigint("number").fieldName("missed_to").nullable(),
+    firstMissedTo: p.bigint("number").fieldName("first_missed_to").nullable(),
   },
 })
 

@@ -21,9 +21,10 @@ export const statements: Statements = ({ text, keyed }) => [
     position bigint not null,
     primary key (network, monitor)
   )${keyed}`,
+  "alter table monitors add column first_missed_to bigint",
 ]
 
-/** Adds the Streams that are open, and what the feeds of deleted networks held. */
+/** Adds the Streams that are open, what the feeds of deleted networks held, and what monitors missed before backfills. */
 export class Streams extends Migration {
   override up(): void {
     for (const statement of statements(dialectOf(this.driver))) this.addSql(statement)

@@ -3,7 +3,8 @@
  *
  * A new monitor has missed everything: `missed_from` is 0, and `missed_to` is null. When it first takes effect, `missed_to`
  * becomes the last block before that. A rollback lowers it, because the network then reads those blocks with the monitor.
- * A finished backfill cuts its blocks off either end. Edits change nothing.
+ * A finished backfill cuts its blocks off either end, and the first one keeps `missed_to` in `first_missed_to`. Edits change
+ * nothing, so a monitor that took effect after that block has been edited or disabled.
  *
  * For example, a network starts at block 1, and a monitor is added after block 100. It has missed 1 to 100. After a
  * backfill from block 60, it has missed 1 to 59.
@@ -15,7 +16,7 @@ import { MonitorEntity } from "../entities/resources.ts"
 import { PipelineEntity } from "../entities/rows.ts"
 import { cursorOf } from "../network-row.ts"
 import { type Queries, run } from "../queries.ts"
-import { sql } from "../sql.ts"
+import { LEAST, sql } from "../sql.ts"
 
 export interface MissedBlocks {
   /** The blocks from the network's start on that the monitor has missed so far, or null if there are none. */
@@ -31,6 +32,7 @@ const p = columnsOf(PipelineEntity, "p")
 const MISSED = rowOf({
   from: m.missedFrom,
   to: m.missedTo,
+  firstTo: m.firstMissedTo,
   startPrimary: p.startPrimary,
   startSecondary: p.startSecondary,
   lastRead: p.committedPrimary,
@@ -38,14 +40,17 @@ const MISSED = rowOf({
 
 export const missedBlockSql = {
   missedBlocks: sql`SELECT ${MISSED} FROM monitors m LEFT JOIN pipelines p ON p.network = m.network WHERE m.id = $1`,
-  setMissedBlocks: sql`UPDATE monitors SET missed_from = $2, missed_to = $3 WHERE id = $1`,
-  lowerMissedBlocks: sql`UPDATE monitors SET missed_to = $2 WHERE network = $1 AND missed_to > $2`,
+  setMissedBlocks: sql`UPDATE monitors SET missed_from = $2, missed_to = $3,
+    first_missed_to = coalesce(first_missed_to, missed_to) WHERE id = $1`,
+  lowerMissedBlocks: sql`UPDATE monitors SET missed_to = ${LEAST}(missed_to, $2),
+    first_missed_to = CASE WHEN first_missed_to IS NOT NULL THEN $2 END
+    WHERE network = $1 AND coalesce(first_missed_to, missed_to) > $2`,
 }
 
 export function* readMissedBlocks(monitor: string): Queries<MissedBlocks> {
   const [row] = yield* MISSED.all(missedBlockSql.missedBlocks, monitor)
   if (row === undefined || row.from === null) return { range: null, mayGrow: false, hadEffectAfter: null }
-  const effect = { mayGrow: row.to === null, hadEffectAfter: row.to }
+  const effect = { mayGrow: row.to === null, hadEffectAfter: row.firstTo ?? row.to }
   const start = cursorOf(row.startPrimary, row.startSecondary)
   const to = row.to ?? row.lastRead
   if (start === null || to === null || to <= start.primary) return { range: null, ...effect }
