@@ -111,8 +111,10 @@ const DELETED = rowOf(columnsOf(DeletedFeedEntity))
 export const streamSql = {
   networkSnapshot: sql`SELECT ${SNAPSHOT} FROM pipelines p LEFT JOIN monitors o ON o.id ${amongJson("$2")}
     WHERE p.network = $1`,
+  // The order and `coalesce` keep PostgreSQL from reading all the network's matches through an index on the position.
   lateInBlocks: sql`SELECT ${LATE} FROM matches ${indexedBy("matches_identity")}
-    WHERE network = $1 AND primary_pos BETWEEN $2 AND $3 AND ${IS_LATE} AND position + 0 > 0`,
+    WHERE network = $1 AND primary_pos BETWEEN $2 AND $3 AND ${IS_LATE} AND coalesce(position, 0) > 0
+    ORDER BY primary_pos, secondary_pos`,
   lateAtPositions: sql`SELECT ${LATE} FROM matches
     WHERE network = $1 AND position > $2 AND position <= $3 AND ${IS_LATE} ORDER BY position`,
   deletedItems: sql`SELECT ${DELETED} FROM deleted_feeds WHERE network > ''`,

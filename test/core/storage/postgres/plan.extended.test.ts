@@ -163,6 +163,11 @@ describe.each(states)("hot statements on tables that are %s", (tables) => {
     ["feedMatchesOf", "matches_monitor_position", 'network = $1) AND (monitor = $5) AND ("position" > $2)'],
     ["feedRetracted", "matches_ended", "network = $1) AND (ended_position > $2)"],
     ["feedRetractedOf", "matches_monitor_ended", "network = $1) AND (monitor = $5) AND (ended_position > $2)"],
+    ["networkSnapshot", "anchors_pkey", "network = $1) AND (primary_pos = $3)"],
+    ["networkSnapshot", "deleted_feeds_pkey", "network = $1) AND (monitor = '')"],
+    ["lateInBlocks", "matches_identity", "network = $1) AND (primary_pos >= $2) AND (primary_pos <= $3)"],
+    ["lateAtPositions", "matches_position", 'network = $1) AND ("position" > $2) AND ("position" <= $3)'],
+    ["heldPosition", "open_streams_pkey", "network = $1)"],
     ["undeliveredCount network=true sink=true monitor=true", "deliveries_owed", "network = p.network) AND (sink = $2)"],
     ["countOwed", "deliveries_owed", "network = $1) AND (sink = $2) AND (seq > $3)"],
     ["oldestOwed", "deliveries_owed", "network = $1) AND (sink = $2)"],
@@ -276,7 +281,7 @@ describe.each(states)("hot statements on tables that are %s", (tables) => {
   }
 
   const bare =
-    /^(audit\w+|\w+Audit|owed|oldestOwed|nextUndeliveredSink|feedMatches|feedMatchesOf|feedRetracted|feedRetractedOf|sweep|sweepHits|newestHit|reviveDead|requeueableRetractions|standingMembers|survivors|deleteHitsAfter|sweepEvents|undeliveredToActions|deadLetters(Between)? .*kinds=1)$/
+    /^(audit\w+|\w+Audit|owed|oldestOwed|nextUndeliveredSink|feedMatches|feedMatchesOf|feedRetracted|feedRetractedOf|networkSnapshot|lateAtPositions|sweep|sweepHits|newestHit|reviveDead|requeueableRetractions|standingMembers|survivors|deleteHitsAfter|sweepEvents|undeliveredToActions|deadLetters(Between)? .*kinds=1)$/
   for (const name of Object.keys(statements).filter((statement) => bare.test(statement))) {
     it(`${name} needs no sort`, () => {
       assert.notMatch(plans[tables].get(name)!, /Sort/)

@@ -91,6 +91,9 @@ describe("hot statements", () => {
     "auditedConfigs",
     "pruneAudit",
     "trimAudit",
+    "networkSnapshot",
+    "lateAtPositions",
+    "openStreams",
   ]
   for (const name of [...sorted, ...Object.keys(statements).filter((name) => /^deadLetters(Between)? /.test(name))]) {
     it(`${name} needs no sort`, () => {
@@ -150,6 +153,11 @@ describe("hot statements", () => {
     ["feedMatchesOf", "matches_monitor_position (network=? AND monitor=? AND position>? AND position<?)"],
     ["feedRetracted", "matches_ended (network=? AND ended_position>? AND ended_position<?)"],
     ["feedRetractedOf", "matches_monitor_ended (network=? AND monitor=? AND ended_position>? AND ended_position<?)"],
+    ["networkSnapshot", "anchors_1 (network=? AND primary_pos=?)"],
+    ["networkSnapshot", "deleted_feeds USING PRIMARY KEY (network=? AND monitor=?)"],
+    ["lateInBlocks", "matches_identity (network=? AND primary_pos>? AND primary_pos<?)"],
+    ["lateAtPositions", "matches_position (network=? AND position>? AND position<?)"],
+    ["heldPosition", "open_streams USING PRIMARY KEY (network=?)"],
     ["undeliveredCount network=true sink=true monitor=true", "deliveries_owed (network=? AND sink=?)"],
     ["delivered", "INTEGER PRIMARY KEY (rowid=?)"],
     ["sweep", "matches_unlisted (network=? AND pk>?)"],
