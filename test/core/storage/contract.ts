@@ -25,6 +25,7 @@ import { retracting } from "./contract/retracting.ts"
 import { rewinding } from "./contract/rewinding.ts"
 import { searches } from "./contract/searches.ts"
 import { settling } from "./contract/settling.ts"
+import { streams } from "./contract/streams.ts"
 import { takenBack } from "./contract/taken-back.ts"
 import { testWith } from "./contract/steps.ts"
 
@@ -38,6 +39,7 @@ const parts = {
   settling,
   letters,
   feed,
+  streams,
   searches,
   paging,
   acknowledging,

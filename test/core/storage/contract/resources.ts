@@ -205,13 +205,14 @@ export const resources = (test: Test): void => {
       assert.deepInclude(yield* storage.pipeline("net"), {
         committed: null,
         checkpoint: null,
-        feedPosition: 2,
+        // The deletion has skipped a position.
+        feedPosition: 3,
         start: null,
         paused: false,
       })
       yield* storage.begin(next, at(0))
       const committed = yield* storage.mint(next, batch([match(at(1))]))
-      assert.deepInclude(committed, { published: 1, feedPosition: 3 })
+      assert.deepInclude(committed, { published: 1, feedPosition: 4 })
       assert.lengthOf(yield* storage.owed("other", "log", all), 0)
     }))
 
