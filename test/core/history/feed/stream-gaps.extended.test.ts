@@ -10,7 +10,7 @@ import { addressOf, transfer } from "../../../../server/devnet/simulated/transfe
 import { toGraphQLError } from "../../../../server/graphql/errors.ts"
 import { failureOf, startFront, take as takeChanges } from "../../../client/follow/support.ts"
 import { describeEachDatabase } from "../../../support/suites/databases.ts"
-import { JOURNAL_DEPTH, NETWORK, type Scene, startScene } from "./stream-scene.ts"
+import { FEED_ONLY, JOURNAL_DEPTH, NETWORK, type Scene, startScene } from "./stream-scene.ts"
 
 type Transfer = { readonly args: { readonly value: bigint } }
 
@@ -23,9 +23,6 @@ const transfersOf = (token: number) =>
     event: "event Transfer(address indexed from, address indexed to, uint256 value)",
     sinks: [],
   }) as const
-
-const quiet = evmEvent({ ...transfersOf(QUIET), id: "quiet" })
-const busy = evmEvent({ ...transfersOf(BUSY), id: "busy" })
 
 /** Mines a block for each value, and waits until the runtime has read them. */
 const pay = (scene: Scene, token: number, ...values: ReadonlyArray<number>) =>
@@ -69,7 +66,10 @@ const expectStale = <A, E>(reading: Effect.Effect<A, E>) =>
     return error
   })
 
-describe("after a trim", () => {
+describe("after a trim, if only the feed has the monitor's matches", () => {
+  const quiet = evmEvent({ ...transfersOf(QUIET), id: "quiet", predicate: FEED_ONLY })
+  const busy = evmEvent({ ...transfersOf(BUSY), id: "busy", predicate: FEED_ONLY })
+
   it.live('"beginning" and a position before the gap fail, and the error has the way on', () =>
     Effect.gen(function* () {
       const scene = yield* startScene({ database: "SQLite", monitors: [busy] })
@@ -148,7 +148,9 @@ describe("after a trim", () => {
       const position = yield* expectItems(scene, busy, BEGINNING, ["+1", "+2"])
       scene.chain.reorg(2, { length: 3 })
       yield* scene.caughtUp
-      const trimOnce = yield* Effect.cached(Effect.orDie(trimAll(scene)))
+      // An open Stream holds back pruning, unless it has failed to renew its row.
+      const expire = scene.storage().putOpenStreams([], Number.MAX_SAFE_INTEGER)
+      const trimOnce = yield* Effect.cached(Effect.orDie(Effect.andThen(expire, trimAll(scene))))
       const feed = yield* scene.withFeed(Feed)
       const overtaken: typeof feed = {
         ...feed,
@@ -163,6 +165,8 @@ describe("after a trim", () => {
 })
 
 describeEachDatabase("on %s", (database) => {
+  const busy = evmEvent({ ...transfersOf(BUSY), id: "busy" })
+
   it.live("a restore fails a saved position with the resets, and the stream resumes without a gap", () =>
     Effect.gen(function* () {
       const pairs = evmEvent({ ...transfersOf(BUSY), id: "pairs", gate: { type: "threshold", count: 2, window: "1h" } })

@@ -17,7 +17,7 @@ import { startTest } from "blockwatcher/testing"
 import { addressOf, transfer } from "../../../../server/devnet/simulated/transfer.ts"
 import { describeEachDatabase } from "../../../support/suites/databases.ts"
 import { waitFor } from "../../../support/wait.ts"
-import { JOURNAL_DEPTH, NETWORK, type Scene, startScene } from "./stream-scene.ts"
+import { FEED_ONLY, JOURNAL_DEPTH, LISTS, NETWORK, type Scene, startScene } from "./stream-scene.ts"
 
 type Transfer = { readonly args: { readonly value: bigint } }
 type Monitors = ReadonlyArray<TypedMonitor<Transfer>>
@@ -34,6 +34,13 @@ const monitorOf = (id: keyof typeof TOKENS, network = NETWORK) =>
   })
 
 const [a, b, c] = [monitorOf("a"), monitorOf("b"), monitorOf("c")]
+
+/** The same monitors, with matches that only the feed has. */
+const listed = {
+  b: { ...b, predicate: FEED_ONLY },
+  c: { ...c, predicate: FEED_ONLY },
+  editedB: { ...b, predicate: `${FEED_ONLY} && args.value > 0` },
+}
 
 const BEGINNING = { from: "beginning" } as const
 
@@ -116,30 +123,44 @@ describeEachDatabase("on %s", (database) => {
 
     it.live("are stale only if an item of one of them was trimmed", () =>
       Effect.gen(function* () {
-        const scene = yield* startScene({ database, monitors: [a, b, c] })
+        const scene = yield* startScene({ database, monitors: [a, listed.b, listed.c] })
         yield* pay(scene, "c1")
         scene.chain.mine(JOURNAL_DEPTH + 1)
         yield* Effect.andThen(scene.caughtUp, scene.trim)
         yield* pay(scene, "a2")
-        yield* expectItems(scene, [a, b], BEGINNING, ["+a2"])
-        expect(yield* failureOf(scene, [a, c], BEGINNING)).toBeInstanceOf(StalePosition)
+        yield* expectItems(scene, [a, listed.b], BEGINNING, ["+a2"])
+        expect(yield* failureOf(scene, [a, listed.c], BEGINNING)).toBeInstanceOf(StalePosition)
       }),
     )
   })
 
-  describe("a monitor that was added after the network's start", () => {
+  it.live("a monitor that was added, disabled and edited has no holes, if the node can stand in for the feed", () =>
+    Effect.gen(function* () {
+      const scene = yield* startScene({ database, monitors: [a] })
+      yield* pay(scene, "b1", "a2")
+      yield* scene.resources().putMonitor(b)
+      yield* pay(scene, "b3")
+      yield* scene.resources().putMonitor({ ...b, enabled: false })
+      yield* pay(scene, "b4")
+      yield* scene.resources().putMonitor({ ...b, predicate: "args.value > 0" })
+      yield* pay(scene, "b5")
+      yield* expectItems(scene, [a, b], BEGINNING, ["+b1", "+a2", "+b3", "+b4", "+b5"])
+    }),
+  )
+
+  describe("a monitor of the feed alone that was added after the network's start", () => {
     /** Blocks 1 to 3 are read before b is added. */
     const startWithAdded = Effect.fnUntraced(function* (start: number | "latest" = 1) {
       const scene = yield* startScene({ database, monitors: [a], start })
       yield* pay(scene, "b1", "a2", "b3")
-      yield* scene.resources().putMonitor(b)
+      yield* scene.resources().putMonitor(listed.b)
       return scene
     })
 
     it.live("fails a Stream from the beginning until it is backfilled", () =>
       Effect.gen(function* () {
         const scene = yield* startWithAdded()
-        const error = yield* failureOf(scene, [a, b], BEGINNING)
+        const error = yield* failureOf(scene, [a, listed.b], BEGINNING)
         assert(error instanceof MissingHistory)
         expect(error).toMatchObject({ monitor: "b", from: 1, to: 3 })
         expect(error.message).toContain('backfillMonitor("b", { from: 1 })')
@@ -147,20 +168,19 @@ describeEachDatabase("on %s", (database) => {
 
         yield* pay(scene, "b4")
         yield* scene.restart()
-        expect(yield* failureOf(scene, [b], BEGINNING)).toMatchObject({ monitor: "b", from: 1, to: 3 })
+        expect(yield* failureOf(scene, [listed.b], BEGINNING)).toMatchObject({ monitor: "b", from: 1, to: 3 })
         yield* expectItems(scene, [a], BEGINNING, ["+a2"])
-        const accepted = yield* expectItems(scene, [a, b], after("0"), ["+a2"])
-        yield* expectItems(scene, [a, b], after(accepted), ["+b4"])
+        const accepted = yield* expectItems(scene, [a, listed.b], after("0"), ["+a2"])
+        yield* expectItems(scene, [a, listed.b], after(accepted), ["+b4"])
 
         const all = ["+a2", "+b4", "+b1 late", "+b3 late"]
         yield* scene.resources().backfillMonitor(error.monitor, { from: error.from })
-        yield* expectItems(scene, [a, b], BEGINNING, all)
+        yield* expectItems(scene, [a, listed.b], BEGINNING, all)
         yield* untilBackfilled(scene)
-        // Neither a later backfill nor an edit makes it forget the first one.
+        // A later backfill does not make it forget the first one.
         yield* scene.resources().backfillMonitor("b", { from: 4 })
-        yield* scene.resources().putMonitor({ ...b, predicate: "args.value > 0" })
         yield* pay(scene, "b5")
-        yield* expectItems(scene, [a, b], BEGINNING, [...all, "+b5"])
+        yield* expectItems(scene, [a, listed.b], BEGINNING, [...all, "+b5"])
       }),
     )
 
@@ -168,19 +188,17 @@ describeEachDatabase("on %s", (database) => {
       Effect.gen(function* () {
         const scene = yield* startWithAdded()
         yield* scene.resources().backfillMonitor("b", { from: 1 })
-        const position = yield* expectItems(scene, [b], BEGINNING, ["+b1 late", "+b3 late"])
+        const position = yield* expectItems(scene, [listed.b], BEGINNING, ["+b1 late", "+b3 late"])
         scene.chain.reorg(1)
         scene.chain.mine(1)
-        yield* expectItems(scene, [b], after(position), ["-b3 late"])
+        yield* expectItems(scene, [listed.b], after(position), ["-b3 late"])
       }),
     )
 
-    it.live("lacks what its backfills have left out, also after an edit", () =>
+    it.live("lacks what its backfills have left out", () =>
       Effect.gen(function* () {
         const scene = yield* startWithAdded()
         yield* pay(scene, "a4")
-        yield* scene.resources().putMonitor({ ...b, predicate: "args.value > 0" })
-        yield* pay(scene, "a5")
         const parts = [
           [{ from: 3 }, { from: 1, to: 2 }],
           [
@@ -190,12 +208,40 @@ describeEachDatabase("on %s", (database) => {
         ] as const
         for (const [backfilled, missing] of parts) {
           yield* scene.resources().backfillMonitor("b", backfilled)
-          expect(yield* failureOf(scene, [b], BEGINNING)).toBeInstanceOf(MissingHistory)
+          expect(yield* failureOf(scene, [listed.b], BEGINNING)).toBeInstanceOf(MissingHistory)
           yield* untilBackfilled(scene)
-          expect(yield* failureOf(scene, [b], BEGINNING)).toMatchObject(missing)
+          expect(yield* failureOf(scene, [listed.b], BEGINNING)).toMatchObject(missing)
         }
         yield* scene.resources().backfillMonitor("b", { from: 2, to: 2 })
-        yield* expectItems(scene, [b], BEGINNING, ["+b3 late", "+b1 late"])
+        yield* expectItems(scene, [listed.b], BEGINNING, ["+b3 late", "+b1 late"])
+      }),
+    )
+
+    it.live("is not taken for an edited one after a backfill of its last missed blocks, a put and a reorg", () =>
+      Effect.gen(function* () {
+        const scene = yield* startWithAdded()
+        yield* pay(scene, "a4")
+        yield* scene.resources().backfillMonitor("b", { from: 2 })
+        yield* untilBackfilled(scene)
+        yield* scene.resources().putMonitor({ ...listed.b, labels: { team: "ledger" } })
+        scene.chain.reorg(2)
+        yield* pay(scene, "a5")
+        expect(yield* failureOf(scene, [listed.b], BEGINNING)).toMatchObject({ monitor: "b", from: 1, to: 1 })
+      }),
+    )
+
+    it.live("lacks all blocks before an edit, also those that were backfilled for the earlier definition", () =>
+      Effect.gen(function* () {
+        const scene = yield* startWithAdded()
+        yield* scene.resources().backfillMonitor("b", { from: 1 })
+        yield* untilBackfilled(scene)
+        yield* pay(scene, "a4")
+        yield* scene.resources().putMonitor(listed.editedB)
+        yield* pay(scene, "a5")
+        expect(yield* failureOf(scene, [listed.b], BEGINNING)).toMatchObject({ monitor: "b", from: 1, to: 4 })
+        yield* scene.resources().backfillMonitor("b", { from: 3 })
+        yield* untilBackfilled(scene)
+        expect(yield* failureOf(scene, [listed.b], BEGINNING)).toMatchObject({ monitor: "b", from: 1, to: 4 })
       }),
     )
 
@@ -205,18 +251,18 @@ describeEachDatabase("on %s", (database) => {
         yield* scene.resources().pauseNetwork(NETWORK)
         yield* scene.resources().backfillMonitor("b", { from: 1 })
         let position = ""
-        const cancelling = Feed.stream([a, b], BEGINNING).pipe(
+        const cancelling = Feed.stream([a, listed.b], BEGINNING).pipe(
           Stream.runForEach((item) => {
             position = item.position
             return scene.resources().cancelBackfill("b")
           }),
         )
         expect(yield* Effect.flip(scene.withFeed(cancelling))).toBeInstanceOf(MissingHistory)
-        expect(yield* failureOf(scene, [a, b], after(position))).toBeInstanceOf(MissingHistory)
+        expect(yield* failureOf(scene, [a, listed.b], after(position))).toBeInstanceOf(MissingHistory)
 
         yield* scene.resources().resumeNetwork(NETWORK)
         yield* scene.resources().backfillMonitor("b", { from: 1 })
-        yield* expectItems(scene, [a, b], after(position), ["+b1 late", "+b3 late"])
+        yield* expectItems(scene, [a, listed.b], after(position), ["+b1 late", "+b3 late"])
       }),
     )
 
@@ -226,7 +272,7 @@ describeEachDatabase("on %s", (database) => {
         yield* pay(scene, "a4")
         scene.chain.reorg(4)
         yield* pay(scene, "b5")
-        yield* expectItems(scene, [b], BEGINNING, ["+b5"])
+        yield* expectItems(scene, [listed.b], BEGINNING, ["+b5"])
       }),
     )
 
@@ -234,7 +280,7 @@ describeEachDatabase("on %s", (database) => {
       Effect.gen(function* () {
         const scene = yield* startWithAdded("latest")
         yield* pay(scene, "b4")
-        yield* expectItems(scene, [b], BEGINNING, ["+b4"])
+        yield* expectItems(scene, [listed.b], BEGINNING, ["+b4"])
       }),
     )
 
@@ -243,21 +289,23 @@ describeEachDatabase("on %s", (database) => {
         const scene = yield* startWithAdded()
         yield* pay(scene, "b4")
         yield* scene.upgrade
-        yield* expectItems(scene, [b], BEGINNING, ["+b4"])
-        yield* scene.resources().putMonitor(c)
-        expect(yield* failureOf(scene, [c], BEGINNING)).toMatchObject({ monitor: "c", from: 1, to: 4 })
+        yield* expectItems(scene, [listed.b], BEGINNING, ["+b4"])
+        yield* scene.resources().putMonitor(listed.c)
+        expect(yield* failureOf(scene, [listed.c], BEGINNING)).toMatchObject({ monitor: "c", from: 1, to: 4 })
       }),
     )
 
-    it.live("is not one that was only edited, or disabled for a while", () =>
+    it.live("continues from a saved position if it was only edited, or disabled for a while", () =>
       Effect.gen(function* () {
-        const scene = yield* startScene({ database, monitors: [a, b] })
+        const scene = yield* startScene({ database, monitors: [a, listed.b] })
         yield* pay(scene, "b1")
-        yield* scene.resources().putMonitor({ ...b, enabled: false })
+        const position = yield* expectItems(scene, [listed.b], BEGINNING, ["+b1"])
+        yield* scene.resources().putMonitor({ ...listed.b, enabled: false })
         yield* pay(scene, "b2")
-        yield* scene.resources().putMonitor({ ...b, predicate: "args.value > 0" })
+        yield* scene.resources().putMonitor(listed.editedB)
         yield* pay(scene, "b3")
-        yield* expectItems(scene, [b], BEGINNING, ["+b1", "+b3"])
+        yield* expectItems(scene, [listed.b], after(position), ["+b3"])
+        expect(yield* failureOf(scene, [listed.b], BEGINNING)).toMatchObject({ monitor: "b", from: 1, to: 2 })
       }),
     )
   })
@@ -272,7 +320,7 @@ describe("the test kit, with promises", () => {
   const elsewhere = monitorOf("c", "elsewhere")
   const start = (...monitors: Monitors) => {
     const networks = [...new Set(monitors.map(({ network }) => network))].map(networkOf)
-    return startTest({ plugins: [evmRpc], resources: { networks, monitors } })
+    return startTest({ plugins: [evmRpc], resources: { networks, lists: LISTS, monitors } })
   }
 
   it("follows monitors of two networks, and fails when one is deleted", async () => {
@@ -287,10 +335,10 @@ describe("the test kit, with promises", () => {
     await expect(app.feed.stream([a, b], BEGINNING).next()).rejects.toThrow(NotFound)
   })
 
-  it("refuses an added monitor as production does", async () => {
+  it("refuses an added monitor of the feed alone, as production does", async () => {
     await using app = await start(a)
     await app.chain.emit(a, { args: { value: 1n } })
-    const added = { ...a, id: "added" }
+    const added = { ...a, id: "added", predicate: FEED_ONLY }
     await app.resources.putMonitor(added)
     await expect(app.feed.stream(added, BEGINNING).next()).rejects.toThrow(MissingHistory)
     await app.resources.backfillMonitor("added", { from: 1 })

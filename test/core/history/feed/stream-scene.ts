@@ -16,6 +16,12 @@ export const NETWORK = "local"
 /** How many blocks a reorg may drop. The matches of older blocks can be trimmed. */
 export const JOURNAL_DEPTH = 4
 
+/** A predicate that every transfer passes. It uses a list, so a Stream cannot read its monitor's matches from the node. */
+export const FEED_ONLY = "!(args.from in list('nobody'))"
+
+/** The list of `FEED_ONLY`. */
+export const LISTS = [{ id: "nobody", values: [] }]
+
 interface SceneOptions {
   readonly database: (typeof DATABASES)[number]
   readonly monitors: ReadonlyArray<TypedMonitor>
@@ -48,7 +54,7 @@ export const startScene = Effect.fnUntraced(function* (options: SceneOptions) {
     const layer = Blockwatcher.layer({
       storage: Layer.succeedContext(storage),
       plugins: [evmRpc],
-      resources: { networks: [network], monitors },
+      resources: { networks: [network], lists: LISTS, monitors },
       settings: { journalDepth: JOURNAL_DEPTH },
     })
     const runtime = yield* Scope.provide(Layer.build(layer), scope)

@@ -80,18 +80,25 @@ describe("items", () => {
     const approval = "event Approval(address indexed owner, address indexed spender, uint256 amount)"
     const edited = evmEvent({ ...TRANSFERS, id: toAlice.id, event: approval, sinks: [] })
     await using app = await start(toAlice)
-    await app.chain.emit(toAlice, ...paying(1n))
+    await app.chain.emit(toAlice, ...paying(9n, 1n))
+    const [first] = await take(1, app.feed.stream(toAlice, BEGINNING))
     await app.resources.putMonitor(edited)
     await app.chain.emit(edited)
     await app.resources.putMonitor(toAlice)
     await app.chain.emit(toAlice, ...paying(2n))
-    const items = app.feed.stream(toAlice, BEGINNING)
-    expect(short((await items.next()).value)).toBe("+1")
-    const error: unknown = await items.next().catch((thrown: unknown) => thrown)
-    assert(error instanceof UnreadableMatch)
-    expect(error.message).toContain("`after: error.position`")
-    const rest = await take(1, app.feed.stream(toAlice, { ...BEGINNING, after: error.position }))
-    expect(rest.map(short)).toEqual(["+2"])
+    const [opened] = await take(1, await app.feed.open({ after: "0" }))
+    // After a position of feed.open, a Stream reads the feed alone.
+    for (const { position } of [first!, opened!]) {
+      const items = app.feed.stream(toAlice, { ...BEGINNING, after: position })
+      expect(short((await items.next()).value)).toBe("+1")
+      const error: unknown = await items.next().catch((thrown: unknown) => thrown)
+      assert(error instanceof UnreadableMatch)
+      expect(error.message).toContain("`after: error.position`")
+      const rest = await take(1, app.feed.stream(toAlice, { ...BEGINNING, after: error.position }))
+      expect(rest.map(short)).toEqual(["+2"])
+    }
+    // Without a position, it has only the matches of today's definition.
+    expect((await take(3, app.feed.stream(toAlice, BEGINNING))).map(short)).toEqual(["+9", "+1", "+2"])
   })
 
   it("end without an error when the runtime stops or the signal is aborted", async () => {
