@@ -1,5 +1,5 @@
 /* The options and errors that `Feed.stream` and `Feed.batches` share. */
-import { Array, Effect, Predicate, Result } from "effect"
+import { Array, Effect, Formatter, Predicate, Result } from "effect"
 import { isMonitor } from "../actions/define/match.ts"
 import { DefinitionInvalid } from "../actions/error.ts"
 import { InvalidPosition, type NotFound, type StalePosition } from "../definitions/error.ts"
@@ -90,8 +90,11 @@ const isFrom = (from: unknown): boolean =>
 const problemOf = (name: string, options: StreamOptions): string | null => {
   const [unknown] = unknownOptions<StreamOptions>(options, { from: true, after: true, ifChanged: true })
   if (unknown !== undefined) return `"${unknown.path}" of ${name} ${unknown.message}`
-  if (!Predicate.isObject(options) || !isFrom(options.from))
-    return `${name} needs the option \`from\`: "beginning" or "now", or a block as a number, or such a number for each network. A saved position goes in \`after\``
+  const starts = '"beginning" or "now", or a block as a whole number from 0 on, or such a number for each network'
+  if (!Predicate.isObject(options) || options.from === undefined)
+    return `${name} needs the option \`from\`: ${starts}. A saved position goes in \`after\``
+  if (!isFrom(options.from))
+    return `\`from\` of ${name} is ${Formatter.format(options.from)}, but must be ${starts}. A saved position goes in \`after\``
   const isKnown = [undefined, "rebuild", "continue"].includes(options.ifChanged)
   return isKnown ? null : `\`ifChanged\` of ${name} must be "rebuild" or "continue"`
 }
