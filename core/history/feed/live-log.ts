@@ -83,6 +83,12 @@ export class LiveLog {
     }
   }
 
+  /** Marks a network as read up to a position, without its items. Every subscriber must then check the floors again. */
+  skipOver(network: string, upTo: number): void {
+    this.skipTo(new Map([[network, upTo]]))
+    this.#start = ++this.#end
+  }
+
   #evict(): void {
     const slot = this.#start % this.#capacity
     const { stored } = this.#ring[slot]!

@@ -68,7 +68,10 @@ const readNew = Effect.fnUntraced(function* (announcements: Announcements, log: 
         if (isRenumbered()) return
         const full = items.length === limit
         size.adaptTo(items)
-        log.append(network, items, full ? items.at(-1)!.position : upTo)
+        const end = full ? items.at(-1)!.position : upTo
+        // Pruning has overtaken this reader if items are missing. Subscribers learn of that only when they read storage.
+        if (items.length < end - after) log.skipOver(network, end)
+        else log.append(network, items, end)
         if (!full) continue
         further.push({ network, upTo, size })
         yield* Effect.yieldNow
