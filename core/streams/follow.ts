@@ -60,8 +60,8 @@ const firstPlace = Effect.fnUntraced(function* (network: string, from: Place["fr
     if (hasStarted(snapshot)) {
       const at = typeof from === "number" ? startOf(from) : from === "now" ? snapshot.committed : snapshot.start
       const feed = new Map([[network, from === "now" ? snapshot.feedPosition : snapshot.deletedAt]])
-      const blocks = { at, anchor: null, isUnsure: false, scanned: at, scanAnchor: null, isScanning: false }
-      return { from, first: nextOf(at), ...blocks, feed } satisfies Place
+      const ofFeed = { at, anchor: null, isUnsure: false, wentBackAt: 0, feed }
+      return { from, first: nextOf(at), ...ofFeed, scanned: at, scanAnchor: null, isScanning: false } satisfies Place
     }
     yield* Effect.timeoutOption(changed, "100 millis")
   }
@@ -229,7 +229,9 @@ export const makeFollow = Effect.fnUntraced(function* (
         yield* emit({ network, undo: null, items: [], before: null, after: null, isCurrent: true })
       })
 
-      const undoLeft = Effect.forEach(plan.position.left, (network) =>
+      // The first step of a lane undoes its own network.
+      const dropped = plan.position.left.filter((network) => !plan.from.has(network))
+      const undoLeft = Effect.forEach(dropped, (network) =>
         emit({ network, undo: EVERYTHING, items: [], before: null, after: null, isCurrent: true }),
       )
       yield* Effect.forkScoped(Effect.andThen(allReady.await, undoLeft))

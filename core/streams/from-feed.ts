@@ -6,8 +6,9 @@
  */
 import { Effect } from "effect"
 import { InvalidPosition, type StalePosition } from "../definitions/error.ts"
-import { type Cursor, endOf, isAfter, maxCursor, minCursor, startOf } from "../model/cursor.ts"
+import { type Cursor, endOf, isAfter, maxCursor, minCursor, nextOf, startOf } from "../model/cursor.ts"
 import type { MatchItem, StoredFeedItem } from "../storage/feed-item.ts"
+import { firstNumber } from "../storage/generation.ts"
 import { Storage } from "../storage/storage.ts"
 import { FeedReader, type SharedFeed } from "../history/feed/feed-reader.ts"
 import type { Announcements } from "../history/feed/hub.ts"
@@ -25,11 +26,10 @@ const STEP = 2000
 /** With more unread retractions than this, a lane that leaves the feed assumes that they concern it. */
 const MAX_RETRACTIONS = 2000
 
-/** What was read from the feed, and is not checked yet. */
+/** How far the feed was read. Its items are not checked yet. */
 interface Unchecked {
-  readonly items: ReadonlyArray<SharedItem>
-  /** The number of the last item that this covers. */
-  readonly position: number
+  /** The number of the last item that was read or passed over. */
+  readonly passed: number
   /** Whether that is the last that this process knows of. */
   readonly isAtEnd: boolean
   readonly stale: StalePosition | null
@@ -43,18 +43,27 @@ const placeAfter = (place: Place, item: StoredFeedItem, next: StoredFeedItem | u
   if (!isAfter(cursor, place.scanned) || (item.kind === "match" && item.late && !isAfter(cursor, place.at)))
     return place
   if (item.kind === "retracted")
-    return { ...place, at: minCursor(place.at, justBefore(cursor)), anchor: null, isUnsure: true }
+    return {
+      ...place,
+      at: minCursor(place.at, justBefore(cursor)),
+      anchor: null,
+      isUnsure: true,
+      wentBackAt: item.position,
+    }
+  const wentBackAt = isAfter(place.at, cursor) ? item.position : place.wentBackAt
   const isLastOfEvent = next?.kind !== "match" || isAfter(cursorOf(next), cursor)
-  return { ...place, at: isLastOfEvent ? cursor : justBefore(cursor), anchor: null, isUnsure: false }
+  return { ...place, at: isLastOfEvent ? cursor : justBefore(cursor), anchor: null, isUnsure: false, wentBackAt }
 }
 
 /** The place of a reader that has read all items up to a snapshot. It then also has the blocks without matches. */
-const placeAtEnd = (place: Place, { committed, anchor }: Snapshot): Place => {
+const placeAtEnd = (place: Place, { committed, anchor, feedPosition }: Snapshot): Place => {
   const at = minCursor(place.at, committed)
+  // A rollback without retractions has no number, so it takes the next one.
+  const wentBackAt = isAfter(place.at, maxCursor(committed, place.scanned)) ? feedPosition + 1 : place.wentBackAt
   const proven = anchor === null ? committed : minCursor(committed, endOf(anchor.primary))
   if (isAfter(place.scanned, proven) || isAfter(at, proven))
-    return { ...place, at: maxCursor(at, place.scanned), anchor: null }
-  return { ...place, at: proven, anchor, isUnsure: false }
+    return { ...place, at: maxCursor(at, place.scanned), anchor: null, wentBackAt }
+  return { ...place, at: proven, anchor, isUnsure: false, wentBackAt }
 }
 
 export const makeFromFeed = Effect.fnUntraced(function* (lane: Lane, shared: SharedFeed, announcements: Announcements) {
@@ -73,6 +82,8 @@ export const makeFromFeed = Effect.fnUntraced(function* (lane: Lane, shared: Sha
   let reader: FeedReader | null = null
   /** The items that `reader` has passed, and the lane has not. */
   let pending: Array<SharedItem> = []
+  /** The first snapshot that had the whole block of the last pending item. */
+  let withLastBlock: Snapshot | null = null
   /** A Stream without a position takes from earlier items only those of the revisions that it began with. */
   let atStart: { readonly position: number; readonly revisions: ReadonlyMap<string, string> } | null = null
 
@@ -80,6 +91,7 @@ export const makeFromFeed = Effect.fnUntraced(function* (lane: Lane, shared: Sha
   const reset = (): void => {
     reader = null
     pending = []
+    withLastBlock = null
   }
 
   const read: Effect.Effect<Unchecked, Effect.Error<ReturnType<typeof storage.feedPage>>> = Effect.gen(function* () {
@@ -89,15 +101,28 @@ export const makeFromFeed = Effect.fnUntraced(function* (lane: Lane, shared: Sha
     while (!own.isAtEnd && pending.length < enough)
     const passed = Math.max(own.positions.get(network) ?? 0, own.isAtEnd ? (shared.log.read.get(network) ?? 0) : 0)
     const isAtEnd = passed >= (announcements.newest.get(network) ?? 0)
-    // Only the end of a commit is known to be the end of a block.
-    const open = isAtEnd ? null : pending.at(-1)?.stored.cursor.primary
+    return { passed, isAtEnd, stale: null }
+  }).pipe(Effect.catchTag("StalePosition", (stale) => Effect.succeed({ passed: 0, isAtEnd: false, stale })))
+
+  /** Whether all items of an item's block were read. A crowded block takes several commits, so only a snapshot can tell. */
+  const isBlockRead = ({ position, cursor }: StoredFeedItem, passed: number, snapshot: Snapshot): boolean => {
+    const hasBlock = ({ feedPosition, committed }: Snapshot) =>
+      position <= feedPosition && cursor.primary < nextOf(committed)
+    // On a busy network, the newest snapshot is always ahead of the items.
+    if (withLastBlock === null || !hasBlock(withLastBlock)) withLastBlock = snapshot
+    return hasBlock(withLastBlock) && passed >= withLastBlock.feedPosition
+  }
+
+  /** Takes the pending items of a step, and tells the number of the last item that it covers. */
+  const takePending = ({ passed, isAtEnd }: Unchecked, snapshot: Snapshot) => {
+    const last = pending.at(-1)?.stored
+    // A `Feed.stream` needs only all matches of an event, and no commit splits those.
+    const takesAll = last === undefined || (options.isTable ? isBlockRead(last, passed, snapshot) : isAtEnd)
+    const open = takesAll ? null : last.cursor.primary
     const whole = pending.findLastIndex(({ stored }) => stored.kind === "retracted" || stored.cursor.primary !== open)
     const items = pending.splice(0, whole + 1)
-    const position = pending.length === 0 ? passed : pending[0]!.stored.position - 1
-    return { items, position, isAtEnd, stale: null }
-  }).pipe(
-    Effect.catchTag("StalePosition", (stale) => Effect.succeed({ items: [], position: 0, isAtEnd: false, stale })),
-  )
+    return { items, position: pending.length === 0 ? passed : pending[0]!.stored.position - 1 }
+  }
 
   /** Whether the feed may hold, or have lost, an unread retraction of a match that the reader has. */
   const mayOweRetraction = Effect.fnUntraced(function* ({ deletedAt }: Snapshot) {
@@ -124,6 +149,13 @@ export const makeFromFeed = Effect.fnUntraced(function* (lane: Lane, shared: Sha
     const hasReached = (snapshot.anchor ?? snapshot.committed).primary >= at.primary
     if (!isUnsure && hasReached && !(yield* mayOweRetraction(snapshot))) return lane.scanAfter(last, snapshot.anchor)
     lane.scanAfter(minCursor(last, maxCursor(lane.finalBefore(at.primary), scanned)), scanAnchor)
+  })
+
+  /** Whether a restore has lost a rollback that the reader has followed. Its reset then does not reach back far enough. */
+  const hasLostRollback = Effect.gen(function* () {
+    const { wentBackAt } = lane.place
+    const [{ restores = [] } = {}] = yield* storage.feedStates(network)
+    return restores.some(({ end, to }) => end < wentBackAt && wentBackAt < firstNumber(to))
   })
 
   /** Continues in the renumbered feed after a restore. The scanned blocks have their anchor, and need no reset. */
@@ -204,11 +236,13 @@ export const makeFromFeed = Effect.fnUntraced(function* (lane: Lane, shared: Sha
   }
 
   /** Checks what was read against a later snapshot, and gives it to the reader. Returns whether there is more at once. */
-  const deliver = Effect.fnUntraced(function* ({ items, position, isAtEnd, stale }: Unchecked, snapshot: Snapshot) {
-    if (stale?.resume !== undefined) {
+  const deliver = Effect.fnUntraced(function* (unchecked: Unchecked, snapshot: Snapshot) {
+    const { isAtEnd, stale } = unchecked
+    if (stale?.resume !== undefined && !(yield* hasLostRollback)) {
       crossRestore(stale, stale.resume)
       return true
     }
+    const { items, position } = takePending(unchecked, snapshot)
     const before = lane.place.feed.get(network) ?? 0
     const isRenumbered =
       position > snapshot.feedPosition ||
@@ -238,7 +272,9 @@ export const makeFromFeed = Effect.fnUntraced(function* (lane: Lane, shared: Sha
     const after = isExact ? placeAtEnd(place, snapshot) : place
     // A rewind cannot retract the matches that are pruned.
     if (options.isTable && isAfter(place.at, after.at)) lane.takeBack(after.at)
-    yield* lane.advance(taken.found, after, isAtEnd && lane.hasCaughtUp(snapshot))
+    // The snapshot may be ahead of the items.
+    const has = isExact ? snapshot.committed : after.at
+    yield* lane.advance(taken.found, after, isAtEnd && lane.hasCaughtUp(snapshot, has))
     return reader?.isAtEnd === false
   })
 

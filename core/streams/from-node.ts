@@ -274,7 +274,12 @@ export const makeFromNode = Effect.fnUntraced(function* (lane: Lane) {
   const catchUp = Effect.fnUntraced(function* (snapshot: Snapshot) {
     const { committed } = snapshot
     yield* takeLateMatches(snapshot)
-    const monitors = isAfter(committed, lane.place.at) ? yield* monitorsNow(snapshot) : []
+    // A scan would replace the anchor, and `checkFork` cannot judge that until the network has come back to it.
+    const unproven = lane.place.scanAnchor?.primary ?? -1
+    if (unproven > Math.max(committed.primary, lane.place.at.primary)) return false
+    // A crowded block takes several commits, and a table gets it whole.
+    const end = options.isTable ? startOf(nextOf(committed)) : committed
+    const monitors = isAfter(end, lane.place.at) ? yield* monitorsNow(snapshot) : []
     if (monitors.length > 0) {
       lane.scansTo = committed.primary
       const final = lane.finalBefore(committed.primary)
@@ -288,10 +293,10 @@ export const makeFromNode = Effect.fnUntraced(function* (lane: Lane) {
       const own = fork.find(({ primary }) => primary === scanAnchor?.primary)
       // The network has rolled back since the snapshot.
       if ((own !== undefined && own.hash !== scanAnchor!.hash) || fork[0]?.hash !== snapshot.anchor?.hash) return true
-      yield* scan(monitors, snapshot, committed, fork)
+      yield* scan(monitors, snapshot, end, fork)
     }
     lane.scansTo = null
-    const joins = options.own === null || runsMonitors(lane, snapshot)
+    const joins = options.own === null || (!isAfter(committed, end) && runsMonitors(lane, snapshot))
     if (joins && options.own === null) lane.trustsFeed = true
     yield* lane.advance([], { ...lane.place, isScanning: !joins }, lane.hasCaughtUp(snapshot))
     return joins

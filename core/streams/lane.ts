@@ -9,12 +9,12 @@
  *
  * Invariants:
  * - A lane never passes its network, and stays on that network's fork.
- * - A step ends with a whole block.
+ * - A table's step ends with a whole block.
  * - An undo is sent with the first step after it. So a table is not emptied for a node that lacks the first block.
  */
 import { Effect } from "effect"
 import { Signal } from "../base/signal.ts"
-import { type Cursor, endOf, isAfter, maxCursor, minCursor, startOf } from "../model/cursor.ts"
+import { type Cursor, endOf, isAfter, maxCursor, minCursor, nextOf, startOf } from "../model/cursor.ts"
 import type { MatchView } from "../definitions/views.ts"
 import type { Anchor } from "../plugin/contract/source.ts"
 import type { NetworkSnapshot } from "../storage/operations/streams.ts"
@@ -126,9 +126,12 @@ export class Lane {
     return Effect.void
   }
 
-  /** Whether the network has read all that a node has confirmed, and all that the reader has. */
-  hasCaughtUp({ committed, isRollingBack }: Snapshot): boolean {
-    const hasReached = this.head !== null && committed.primary >= this.head
+  /**
+   * Whether the reader has all that a node has confirmed, and the network has read all that the reader has.
+   * @param has the cursor up to which the reader has all matches
+   */
+  hasCaughtUp({ committed, isRollingBack }: Snapshot, has = committed): boolean {
+    const hasReached = this.head !== null && nextOf(minCursor(has, committed)) > this.head
     return hasReached && !isRollingBack && committed.primary >= (this.place.scanAnchor?.primary ?? -1)
   }
 
@@ -149,7 +152,8 @@ export class Lane {
   scanAfter(cursor: Cursor, scanAnchor: Anchor | null): void {
     const at = this.takeBack(cursor)
     this.scanAnchors = this.scanAnchors.filter(({ primary }) => primary <= at.primary)
-    this.place = { ...this.place, at, anchor: null, isUnsure: false, scanned: at, scanAnchor, isScanning: true }
+    const ofFeed = { at, anchor: null, isUnsure: false, wentBackAt: 0 }
+    this.place = { ...this.place, ...ofFeed, scanned: at, scanAnchor, isScanning: true }
   }
 
   /** The last cursor that no reorg of a primary can have reached. */

@@ -90,8 +90,8 @@ const planWith = Effect.fnUntraced(function* (
   const difference = saved.position === null ? "without its blocks" : yield* differenceOf(saved, revisions, from)
   if (difference === null) return plan
   if (ifChanged === "rebuild") {
-    const gone = [...new Set([...left, ...places.keys()]).difference(from)]
-    return { ...plan, position: { lineage, places: new Map(), left: gone }, change: ifChanged } satisfies Plan
+    const held = [...new Set([...left, ...places.keys()])]
+    return { ...plan, position: { lineage, places: new Map(), left: held }, change: ifChanged } satisfies Plan
   }
   if (saved.position === null)
     return yield* refuse(

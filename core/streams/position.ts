@@ -21,6 +21,8 @@ const Blocks = Schema.Struct({
   anchor: Anchor,
   /** Set after a retraction or a restore: the fork may have begun before `at`, and only the feed knows where. */
   isUnsure: Schema.Boolean,
+  /** The feed's number when it last took the reader back, or 0. A backup from before then has other blocks than the reader. */
+  wentBackAt: Schema.Int,
   /** The end of what came from the node. The feed counts only after it. */
   scanned: Cursor,
   /** A hash that proves the fork of the scanned blocks, since nothing retracts those. Null once they are final. */
@@ -40,7 +42,7 @@ const Mark = Schema.Struct({
   lineage: Schema.String,
   /** A network is missing until the reader has had its first undo. */
   blocks: Schema.Record(Schema.String, Blocks),
-  /** The networks that a rebuild has dropped, and whose matches the reader has yet to undo. */
+  /** The networks whose matches from before a rebuild the reader has yet to undo. */
   left: Schema.Array(Schema.String),
   /** The feed's number in each network. Another reader that has passed the mark on has other numbers. */
   numbers: Schema.Array(Schema.Int),
