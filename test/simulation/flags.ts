@@ -21,6 +21,8 @@
  * --operators plays an operator's changes to a ledger instead, which operators/oracle.ts judges. It also takes --postgres.
  *   The operator moves confirmations between a network, a sink and an action. The oracle demands that
  *   no ledger gets a payment early, and that each ends equal to the chain.
+ * --tables plays a table from `Feed.batches` instead, which tables/oracle.ts judges. It also takes --postgres.
+ *   Through reorgs, kills, releases, rewinds and restores, the table must end equal to two chains.
  */
 import { parseArgs } from "node:util"
 import { allowsRouting, hasRules } from "./seed-kinds.ts"
@@ -48,6 +50,7 @@ export const { values: flags } = parseArgs({
     watches: { type: "boolean", default: false },
     age: { type: "boolean", default: false },
     operators: { type: "boolean", default: false },
+    tables: { type: "boolean", default: false },
     workers: { type: "string" },
   },
 })
@@ -67,8 +70,8 @@ if (needsPlainSeed && (needsRules || named?.every(allowsRouting) === false))
     "--routing, --backfills, --repairs and --confirmations need a seed with one node and no rules, such as 1, 6, 7, 8 or 12",
   )
 
-if ([flags.small, flags.watches, flags.age, flags.operators].filter(Boolean).length > 1)
-  throw new Error("give only one of --small, --watches, --age and --operators")
+if ([flags.small, flags.watches, flags.age, flags.operators, flags.tables].filter(Boolean).length > 1)
+  throw new Error("give only one of --small, --watches, --age, --operators and --tables")
 
 if ((flags.lists || flags.restores) && !flags.small) throw new Error("--lists and --restores need --small")
 
@@ -80,8 +83,8 @@ const CHOOSING = ["--seed", "--list", "--seeds", "--from", "--repeat", "--worker
 if ((flags.watches || flags.age) && (addsToSeed || flags.postgres))
   throw new Error(`--watches and --age can be combined only with ${CHOOSING.join(", ")}`)
 
-if ((flags.small || flags.operators) && addsToSeed)
-  throw new Error(`--small and --operators can be combined only with ${CHOOSING.join(", ")} and --postgres`)
+if ((flags.small || flags.operators || flags.tables) && addsToSeed)
+  throw new Error(`--small, --operators and --tables can be combined only with ${CHOOSING.join(", ")} and --postgres`)
 
 /** The seeds to play, in order. */
 export const chosenSeeds = (): Array<number> => {

@@ -23,6 +23,10 @@ const loadScenario = async (flags: Flags, postgres: Postgres | undefined): Promi
     const only = flags.restores ? "restores" : flags.lists || postgres !== undefined ? "lists" : null
     return (seed, trace, reached) => playSmall(seed, trace, reached, { postgres, only })
   }
+  if (flags.tables) {
+    const { playTables } = await import("./tables/play.ts")
+    return (seed, trace, reached) => playTables(seed, trace, reached, postgres)
+  }
   if (flags.watches) return (await import("./watches/play.ts")).playWatch
   if (flags.age) return (await import("./age/play.ts")).playAge
   if (flags.operators) {
@@ -52,7 +56,7 @@ export const startPlayer = async (flags: Flags) => {
   const postgres = flags.postgres ? await (await import("../support/postgres.ts")).Postgres.start() : undefined
   const scenario = await loadScenario(flags, postgres)
   // The other scenarios speed up their clock, so a fast machine would spend its time on polls.
-  const machine = flags.small ? "fast" : "realistic"
+  const machine = flags.small || flags.tables ? "fast" : "realistic"
 
   const play = async (seed: number, print?: Trace): Promise<Played> => {
     const before = process.cpuUsage()
