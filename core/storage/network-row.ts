@@ -78,6 +78,7 @@ export const NETWORK_FIELDS = [
   "prunedPrimary",
   "paused",
   "invalidations",
+  "confirmedHead",
 ] as const
 
 type StoredNetwork = {
@@ -106,6 +107,8 @@ export class NetworkRow {
   paused: boolean
   /** The number of completed rollbacks. */
   invalidations: number
+  /** The newest confirmed primary that the source knew of at the last commit, or null. It shows Streams that more is to come. */
+  confirmedHead: number | null
 
   constructor(id: string, row: StoredNetwork) {
     this.id = id
@@ -123,6 +126,7 @@ export class NetworkRow {
     this.prunedPrimary = row.prunedPrimary
     this.paused = row.paused === 1
     this.invalidations = row.invalidations
+    this.confirmedHead = row.confirmedHead
   }
 
   /** A network that has never been claimed. */
@@ -145,6 +149,7 @@ export class NetworkRow {
       prunedPrimary: null,
       paused: 0,
       invalidations: 0,
+      confirmedHead: null,
     })
   }
 
@@ -168,6 +173,7 @@ export class NetworkRow {
       prunedPrimary: this.prunedPrimary,
       paused: this.paused ? 1 : 0,
       invalidations: this.invalidations,
+      confirmedHead: this.confirmedHead,
     }
     return NETWORK_FIELDS.map((name) => row[name])
   }
@@ -290,9 +296,10 @@ export class NetworkRow {
     return first
   }
 
-  advanceCommitted(to: Cursor): void {
+  advanceCommitted(to: Cursor, confirmedHead: number | null = null): void {
     if (this.committed !== null && !isAfter(to, this.committed)) return
     this.committed = to
+    this.confirmedHead = confirmedHead
     this.dirty = true
   }
 
@@ -333,6 +340,7 @@ export class NetworkRow {
       this.checkpointAt = now
     }
     if (this.committed !== null && isAfter(this.committed, to)) this.committed = to
+    this.confirmedHead = null
     this.dirty = true
     return moved
   }

@@ -56,7 +56,7 @@ const RESET_NETWORK = `UPDATE pipelines SET epoch = epoch + 1, deleted = 1,
   minted_primary = NULL, minted_secondary = NULL, checkpoint_primary = NULL, checkpoint_secondary = NULL,
   checkpoint_at = 0, start_primary = NULL, start_secondary = NULL, high_primary = NULL, swept_primary = NULL,
   pruned_primary = NULL, paused = 0, invalidations = 0, lease_until = 0, lease_owner = NULL, caught_up = 0,
-  is_held = 0, resumed_head = NULL, keeps_reading = 0, sets_aside_from = 0
+  is_held = 0, resumed_head = NULL, keeps_reading = 0, sets_aside_from = 0, confirmed_head = NULL
   WHERE network = ?`
 
 /**

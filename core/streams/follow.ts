@@ -98,7 +98,7 @@ const makeLook = Effect.fnUntraced(function* (plan: Plan, lanes: ReadonlyMap<str
       return stored === undefined || (stored.matchRevision === matchRevision && stored.definition.enabled) ? [] : id
     })
     if (!others?.length) return null
-    const detail = `reads every block from the node, because ${namesOf(others)} is disabled, or stored with another definition`
+    const detail = `keeps its own definition of ${namesOf(others)}, and reads every block from the node, because another release or an operator has changed or disabled the stored one`
     return { cause: "stream_outdated", detail }
   }
 
@@ -127,7 +127,8 @@ const untilNewest = Effect.fnUntraced(function* ({ revisions, definitions, posit
         other.definitions !== definitions &&
         (other.since > since || (other.since === since && other.definitions! > definitions)),
     )
-    const detail = "waits, because a release that started later writes to its table with other monitors"
+    const detail =
+      "waits, because a process that started later keeps the same table with other monitors. It goes on when that one stops, or a minute after it crashes"
     yield* setTrouble(isNewer ? { cause: "stream_outdated", detail } : null)
     return isNewer
   })

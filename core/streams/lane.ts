@@ -89,8 +89,8 @@ export class Lane {
   scansTo: number | null = null
   /** Why it cannot read the node, and since when in ms. */
   stall: { readonly reason: string; readonly since: number } | null = null
-  /** The last primary that the reader was told of. */
-  #sent: number
+  /** Set now and then for a table. A step then goes out even if it tells nothing. */
+  isStepDue = false
 
   constructor(options: LaneOptions, start: Pick<Lane, "place" | "undo" | "trustsFeed">) {
     this.options = options
@@ -98,7 +98,6 @@ export class Lane {
     this.place = start.place
     this.undo = start.undo
     this.trustsFeed = start.trustsFeed
-    this.#sent = start.place.at.primary
   }
 
   /** Gives the reader a step, and waits until there is room for it. */
@@ -112,14 +111,13 @@ export class Lane {
     this.place = after
     this.undo = null
     this.isCurrent = isCurrent
-    this.#sent = after.at.primary
+    this.isStepDue = false
     yield* this.options.emit(step)
   })
 
-  /** Like `send`, but leaves out a step that tells nothing. A table's position still advances now and then. */
+  /** Like `send`, but leaves out a step that tells nothing. */
   advance(items: ReadonlyArray<Found>, after: Place, isCurrent: boolean): Effect.Effect<void> {
-    const isFar = this.options.isTable && after.at.primary - this.#sent > this.options.journalDepth()
-    if (items.length > 0 || this.undo !== null || (isCurrent && !this.isCurrent) || isFar)
+    if (items.length > 0 || this.undo !== null || (isCurrent && !this.isCurrent) || this.isStepDue)
       return this.send(items, after, isCurrent)
     this.place = after
     this.isCurrent = isCurrent
@@ -130,8 +128,9 @@ export class Lane {
    * Whether the reader has all that a node has confirmed, and the network has read all that the reader has.
    * @param has the cursor up to which the reader has all matches
    */
-  hasCaughtUp({ committed, isRollingBack }: Snapshot, has = committed): boolean {
-    const hasReached = this.head !== null && nextOf(minCursor(has, committed)) > this.head
+  hasCaughtUp({ committed, confirmedHead, isRollingBack }: Snapshot, has = committed): boolean {
+    const hasReached =
+      this.head !== null && nextOf(minCursor(has, committed)) > Math.max(this.head, confirmedHead ?? -1)
     return hasReached && !isRollingBack && committed.primary >= (this.place.scanAnchor?.primary ?? -1)
   }
 

@@ -18,6 +18,9 @@ const POLL = "1 second"
 /** How often a table asks a node for the head, so that it is not called live while its network is paused or behind. */
 const ASK_HEAD_EVERY = "30 seconds"
 
+/** How often a table gets a batch on a quiet chain. Only with a batch does its reader notice that another has written to it. */
+const STEP_EVERY = "30 seconds"
+
 export const hasStarted = (snapshot: NetworkSnapshot | null): snapshot is Snapshot =>
   snapshot?.start != null && snapshot.committed !== null
 
@@ -58,7 +61,11 @@ export const runLane = Effect.fnUntraced(function* (lane: Lane, run: LaneRun) {
   const { log } = run.shared
   const feed = yield* makeFromFeed(lane, run.shared, run.announcements)
   const node = yield* makeFromNode(lane)
-  if (options.isTable) yield* Effect.forkScoped(followHead(lane, node.askHead))
+  if (options.isTable) {
+    const makeStepDue = Effect.sync(() => (lane.isStepDue = true))
+    yield* Effect.forkScoped(followHead(lane, node.askHead))
+    yield* Effect.forkScoped(Effect.forever(Effect.delay(makeStepDue, STEP_EVERY)))
+  }
   let { leavesFeed } = run
   let lastCommitted: Cursor | null = null
 

@@ -27,6 +27,8 @@ export class NetworkStatus {
   head: Cursor | null = null
   /** When it was seen, in ms. */
   headAt = 0
+  /** The newest confirmed primary that the source had polled when it emitted its last batch; null if it tells no polls. */
+  confirmedHead: number | null = null
   /** Whether the source's current run has reported a head or a batch. */
   reading = false
   source: string | null = null

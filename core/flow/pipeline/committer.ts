@@ -148,6 +148,7 @@ export const makeCommitter = Effect.fnUntraced(function* (
     activity.countUpTo(upTo, now)
     const committed = yield* storage.mint(owner, {
       upTo,
+      confirmedHead: status.confirmedHead,
       anchors,
       records,
       forget,

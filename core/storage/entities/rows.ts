@@ -28,6 +28,7 @@ export const PipelineEntity = defineEntity({
     resumedHead: p.bigint("number").fieldName("resumed_head").nullable(),
     keepsReading: p.integer().fieldName("keeps_reading").default(0),
     setsAsideFrom: p.bigint("number").fieldName("sets_aside_from").default(0),
+    confirmedHead: p.bigint("number").fieldName("confirmed_head").nullable(),
   },
 })
 

@@ -22,9 +22,13 @@ export const statements: Statements = ({ text, keyed }) => [
     primary key (network, monitor)
   )${keyed}`,
   "alter table monitors add column first_missed_to bigint",
+  "alter table pipelines add column confirmed_head bigint",
 ]
 
-/** Adds the Streams that are open, what the feeds of deleted networks held, and what monitors missed before backfills. */
+/**
+ * Adds the Streams that are open, what the feeds of deleted networks held, what monitors missed before backfills, and the head
+ * that a network knew of at its last commit.
+ */
 export class Streams extends Migration {
   override up(): void {
     for (const statement of statements(dialectOf(this.driver))) this.addSql(statement)

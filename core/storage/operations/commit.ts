@@ -143,7 +143,7 @@ function* commit(network: NetworkRow, input: CommitInput & WaitTerms, now: numbe
   const terms = { ...input, late: false, holdsCheckpoint: true, mayExist: yield* anyStored(network.id, input.matches) }
   const matches = yield* storeStates(network.id, input)
   const committed = yield* insert(network, yield* toCommit(network, matches, terms), terms, now)
-  network.advanceCommitted(input.upTo)
+  network.advanceCommitted(input.upTo, input.confirmedHead)
   if (input.checkpoint !== null) network.advanceCheckpoint(input.checkpoint, now)
   return committed
 }

@@ -17,6 +17,8 @@ import type { Release } from "./silenced.ts"
 export interface CommitInput extends Partial<EventTerms>, HoldTerms {
   /** The end of the batch. */
   readonly upTo: Cursor
+  /** The newest confirmed primary that the source knows of, if it tells. */
+  readonly confirmedHead?: number | null
   /** The new checkpoint, if nothing before it is undelivered. At most `upTo`. */
   readonly checkpoint: Cursor | null
   readonly anchors: ReadonlyArray<Anchor>

@@ -20,6 +20,8 @@ export interface NetworkSnapshot {
   /** Both are null until the network has fixed its start. */
   readonly start: Cursor | null
   readonly committed: Cursor | null
+  /** The newest confirmed primary that its source knew of at the last commit, if it tells. */
+  readonly confirmedHead: number | null
   readonly feedPosition: number
   /** The end of its feed when a network with this id was last deleted, or 0. */
   readonly deletedAt: number
@@ -85,7 +87,14 @@ const ofNewestAnchor = (column: string) =>
   `(SELECT ${column} FROM anchors WHERE network = $1 ORDER BY primary_pos DESC LIMIT 1)`
 
 const SNAPSHOT = rowOf({
-  ...Struct.pick(p, ["startPrimary", "startSecondary", "committedPrimary", "committedSecondary", "feedPosition"]),
+  ...Struct.pick(p, [
+    "startPrimary",
+    "startSecondary",
+    "committedPrimary",
+    "committedSecondary",
+    "confirmedHead",
+    "feedPosition",
+  ]),
   deletedAt: computed<number | null>("(SELECT position FROM deleted_feeds WHERE network = $1 AND monitor = '')"),
   rollsBackTo: computed<number | null>("(SELECT from_primary FROM invalidations WHERE network = $1)"),
   anchorPrimary: computed<number | null>(ofNewestAnchor("primary_pos")),
@@ -137,6 +146,7 @@ function* readSnapshot(network: string, ids: ReadonlyArray<string>, primary: num
   return {
     start: cursorOf(row.startPrimary, row.startSecondary),
     committed: cursorOf(row.committedPrimary, row.committedSecondary),
+    confirmedHead: row.confirmedHead,
     feedPosition: row.feedPosition,
     deletedAt: row.deletedAt ?? 0,
     isRollingBack: row.rollsBackTo !== null,

@@ -226,6 +226,24 @@ describe("a table", () => {
     }),
   )
 
+  it.live("is not live while its network catches up after a short outage", () =>
+    Effect.gen(function* () {
+      const { start, pay, node } = yield* makeService()
+      const table = new Table()
+      const kept = yield* (yield* start(tokens)).keep(table)
+      pay(1, [1])
+      yield* kept.until(1)
+      const before = table.batches.length
+      node.pause()
+      pay(1, range(2, 200))
+      node.resume()
+      yield* kept.until(...range(1, 200))
+      const [first, ...later] = table.batches.slice(before).filter(({ live, matches }) => live && matches.length > 0)
+      assert.strictEqual(first?.matches.at(-1)!.event.args.value ?? 200n, 200n)
+      assert.isEmpty(later)
+    }),
+  )
+
   it.live("waits for a node that is down, under a fault, with its progress in the log and in the status", () =>
     Effect.gen(function* () {
       const { start, pay, node, chain } = yield* makeService()

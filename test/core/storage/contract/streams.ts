@@ -39,6 +39,7 @@ export const streams = (test: Test): void => {
         ...blank,
         start: null,
         committed: null,
+        confirmedHead: null,
       })
 
       yield* storage.begin(owner, at(0))
@@ -48,11 +49,15 @@ export const streams = (test: Test): void => {
         { primary: 5, hash: "five" },
       ]
       const effective = [{ monitor: "m", matchRevision: "r1", from: at(2) }]
-      yield* storage.mint(owner, batch([match(at(3)), match(at(4))], { upTo: at(5), anchors, effective }))
+      yield* storage.mint(
+        owner,
+        batch([match(at(3)), match(at(4))], { upTo: at(5), confirmedHead: 9, anchors, effective }),
+      )
       const { monitors, ...ofNetwork } = (yield* storage.networkSnapshot("net", ["m", "far", "unknown"], 4))!
       assert.deepStrictEqual(ofNetwork, {
         start: at(0),
         committed: at(5),
+        confirmedHead: 9,
         feedPosition: 2,
         deletedAt: 0,
         isRollingBack: false,
