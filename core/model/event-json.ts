@@ -1,3 +1,4 @@
+import { isSmallInteger } from "./event-schema.ts"
 import { fieldMapper } from "./field-access.ts"
 import { FieldMismatch } from "./field-mismatch.ts"
 import {
@@ -6,14 +7,19 @@ import {
   type Fields,
   type FieldType,
   type FieldValue,
-  type Json,
   type JsonObject,
   ofForm,
   type RecordType,
   SHOWN,
+  type Width,
 } from "./fields.ts"
 
-type Render = (value: FieldValue | undefined) => Json
+type Render = (value: FieldValue | undefined) => unknown
+
+interface Style {
+  readonly address: AddressFormat
+  readonly isTyped: boolean
+}
 
 /**
  * Compiles a function that renders an event's fields as JSON. Keys keep their declared order (except that JavaScript
@@ -22,31 +28,47 @@ type Render = (value: FieldValue | undefined) => Json
  *
  * @internal
  */
-export const eventRenderer = (shape: EventShape): ((fields: Fields) => JsonObject) => {
-  const render = recordRenderer(shape.fields, "", shape.address)
+export const eventRenderer = (shape: EventShape): ((fields: Fields) => JsonObject) =>
+  shownRenderer(shape.fields, { address: shape.address, isTyped: false }) as (fields: Fields) => JsonObject
+
+/**
+ * Like `eventRenderer`, but gives what `eventSchema` decodes from that JSON: integers are bigints or numbers, and sparse
+ * fields are null. A Stream that scans a long history would spend a sixth of its time on the way through JSON.
+ */
+export const typedEventRenderer = (shape: EventShape): ((fields: Fields) => unknown) =>
+  shownRenderer(shape.fields, { address: shape.address, isTyped: true })
+
+const shownRenderer = (type: RecordType, style: Style) => {
+  const render = recordRenderer(type, "", style)
   return (fields: Fields & { readonly [SHOWN]?: Fields }) =>
-    render(fields[SHOWN] === undefined ? fields : { ...fields, ...fields[SHOWN] }) as JsonObject
+    render(fields[SHOWN] === undefined ? fields : { ...fields, ...fields[SHOWN] })
 }
 
-const renderer = (type: FieldType, path: string, address: AddressFormat): Render => {
-  const render = requiredRenderer(type, path, address)
+const intRenderer = (width: Width | undefined, path: string, { isTyped }: Style): Render => {
+  const isNumber = isSmallInteger(width)
+  return (value) => {
+    if (typeof value !== "bigint") throw new FieldMismatch(path, "int", value)
+    if (!isTyped) return value.toString()
+    return isNumber ? Number(value) : value
+  }
+}
+
+const renderer = (type: FieldType, path: string, style: Style): Render => {
+  const render = requiredRenderer(type, path, style)
   return type.optional === true ? (value) => (value === null || value === undefined ? null : render(value)) : render
 }
 
-const requiredRenderer = (type: FieldType, path: string, address: AddressFormat): Render => {
+const requiredRenderer = (type: FieldType, path: string, style: Style): Render => {
   switch (type.kind) {
     case "list":
-      return listRenderer(renderer(type.items, `${path}.*`, address), path)
+      return listRenderer(renderer(type.items, `${path}.*`, style), path)
     case "record":
-      return recordRenderer(type, `${path}.`, address)
+      return recordRenderer(type, `${path}.`, style)
     case "int":
-      return (value) => {
-        if (typeof value === "bigint") return value.toString()
-        throw new FieldMismatch(path, "int", value)
-      }
+      return intRenderer(type.width, path, style)
     case "address":
       return (value) => {
-        if (typeof value === "string") return address.format(value)
+        if (typeof value === "string") return style.address.format(value)
         throw new FieldMismatch(path, "address", value)
       }
     case "number":
@@ -82,11 +104,11 @@ const listRenderer =
     return value.map((element: FieldValue) => item(element))
   }
 
-const recordRenderer = (type: RecordType, prefix: string, address: AddressFormat): Render =>
-  type.forms === undefined ? plainRenderer(type, prefix, address) : formRenderer(type.forms, prefix, address)
+const recordRenderer = (type: RecordType, prefix: string, style: Style): Render =>
+  type.forms === undefined ? plainRenderer(type, prefix, style) : formRenderer(type.forms, prefix, style)
 
-const formRenderer = (forms: NonNullable<RecordType["forms"]>, prefix: string, address: AddressFormat): Render => {
-  const renders = new Map(Object.entries(forms).map(([form, type]) => [form, plainRenderer(type, prefix, address)]))
+const formRenderer = (forms: NonNullable<RecordType["forms"]>, prefix: string, style: Style): Render => {
+  const renders = new Map(Object.entries(forms).map(([form, type]) => [form, plainRenderer(type, prefix, style)]))
   return (value) => {
     if (typeof value !== "object" || value === null) throw new FieldMismatch(prefix.slice(0, -1), "record", value)
     const render = ofForm(renders, value)
@@ -95,15 +117,15 @@ const formRenderer = (forms: NonNullable<RecordType["forms"]>, prefix: string, a
   }
 }
 
-const plainRenderer = (type: RecordType, prefix: string, address: AddressFormat): Render => {
+const plainRenderer = (type: RecordType, prefix: string, style: Style): Render => {
   const names = Object.keys(type.fields)
-  const renders = names.map((name) => renderer(type.fields[name]!, prefix + name, address))
+  const renders = names.map((name) => renderer(type.fields[name]!, prefix + name, style))
   const render = fieldMapper(names, renders)
-  const sparse = names.filter((name) => type.fields[name]!.sparse === true)
+  const sparse = style.isTyped ? [] : names.filter((name) => type.fields[name]!.sparse === true)
   return (value) => {
     if (typeof value !== "object" || value === null || Array.isArray(value))
       throw new FieldMismatch(prefix.slice(0, -1), "record", value)
-    const json: Record<string, Json> = render(value as Fields)
+    const json: Record<string, unknown> = render(value as Fields)
     for (const name of sparse) if (json[name] === null) delete json[name]
     return json
   }

@@ -1,6 +1,6 @@
 /* Reads the JSON of an event back into the values that a program computes with. */
 import { Record, Schema, SchemaTransformation } from "effect"
-import type { FieldType, RecordType } from "./fields.ts"
+import type { FieldType, RecordType, Width } from "./fields.ts"
 import { orElse } from "./policy.ts"
 
 /** Fields that replace those of a record. A text stands for exactly that value. */
@@ -36,6 +36,9 @@ export const absenceFields = (opened: RecordType): RecordType => ({
 /** Integers of up to this many bits are numbers, as in viem. */
 const MAX_NUMBER_BITS = 48
 
+export const isSmallInteger = (width: Width | undefined): boolean =>
+  (width?.bits ?? Infinity) <= MAX_NUMBER_BITS
+
 const Digits = Schema.String.check(Schema.isPattern(/^-?\d+$/, { expected: "an integer" }))
 const SmallInteger = Digits.pipe(Schema.decodeTo(Schema.Finite, SchemaTransformation.numberFromString))
 const LargeInteger = Digits.pipe(Schema.decodeTo(Schema.BigInt, SchemaTransformation.bigintFromString))
@@ -69,7 +72,7 @@ export const eventSchema = (fields: RecordType, variants: Variants, isAbsence: b
       case "list":
         return Schema.Array(type.items.optional ? Schema.NullOr(value(type.items, path)) : value(type.items, path))
       case "int":
-        return (type.width?.bits ?? Infinity) <= MAX_NUMBER_BITS ? SmallInteger : LargeInteger
+        return isSmallInteger(type.width) ? SmallInteger : LargeInteger
       case "number":
       case "double":
         return Schema.Finite

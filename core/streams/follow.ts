@@ -215,7 +215,7 @@ export const makeFollow = Effect.fnUntraced(function* (
           ids,
           own,
           isTable,
-          typing: makeTyping(monitors, network),
+          typing: makeTyping(monitors, network, own),
           journalDepth: () => chains.journalDepth(network),
           emit: emitWhenReady,
         }

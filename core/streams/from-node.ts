@@ -28,7 +28,7 @@ import type { Found, Lane, Snapshot } from "./lane.ts"
 import { Chains, type Scannable, storedMonitor } from "./monitors.ts"
 
 /** The events of a step, beyond which it ends with their block. */
-const STEP = 2000
+const STEP = 5000
 
 /** The events that are matched without a pause. In the pauses, the reader's transaction for the last step goes on. */
 const SLICE = 100

@@ -1,6 +1,5 @@
 /* Gives the matches of a Stream the types of their monitors, whether they were stored or scanned. */
-import { Result, Schema } from "effect"
-import * as SchemaJITCompiler from "effect/schema/SchemaJITCompiler"
+import { Result } from "effect"
 import { matchesOf } from "../actions/define/match.ts"
 import { eventReader } from "../actions/define/payload.ts"
 import type { MatchView } from "../definitions/views.ts"
@@ -10,6 +9,7 @@ import type { Cursor } from "../model/cursor.ts"
 import type { Fields } from "../model/fields.ts"
 import type { SourceEvent } from "../plugin/contract/source.ts"
 import type { TypedMonitor } from "../plugin/typed-monitor.ts"
+import type { Scannable } from "./monitors.ts"
 
 export interface TypedMatch {
   readonly id: string
@@ -49,15 +49,14 @@ const LAZY_ID = {
   },
 }
 
-/** A Stream decodes every event of a long history, and a compiled schema does that four times as fast. */
-const compiledReader = (monitor: TypedMonitor) => {
-  const codec = Schema.toCodecJson(matchesOf(monitor).schema)
-  SchemaJITCompiler.enable(codec.ast)
-  return eventReader(codec)
-}
-
-export const makeTyping = (monitors: ReadonlyArray<TypedMonitor>, network: string) => {
-  const readers = new Map(monitors.map((monitor) => [monitor.id, compiledReader(monitor)]))
+/** @param own the monitors that a lane scans with, if they are this program's, and so have exactly the declared types */
+export const makeTyping = (
+  monitors: ReadonlyArray<TypedMonitor>,
+  network: string,
+  own: ReadonlyArray<Scannable> | null,
+) => {
+  const readers = new Map(monitors.map((monitor) => [monitor.id, eventReader(matchesOf(monitor).schema)]))
+  const renderers = new Map(own?.map(({ compiled, renderTyped }) => [compiled.id, renderTyped!]))
   const decode = (monitor: string, json: unknown) =>
     Result.getOrElse(readers.get(monitor)!(json), (reason) => new Misfit(reason))
 
@@ -73,7 +72,8 @@ export const makeTyping = (monitors: ReadonlyArray<TypedMonitor>, network: strin
 
     /** Throws as `render` does. */
     ofScanned: (monitor: CompiledMonitor, { cursor, time, index }: SourceEvent, fields: Fields): TypedMatch => {
-      const match = { monitor: monitor.id, network, event: decode(monitor.id, monitor.render(fields)), cursor, time }
+      const event = renderers.get(monitor.id)?.(fields) ?? decode(monitor.id, monitor.render(fields))
+      const match = { monitor: monitor.id, network, event, cursor, time }
       let id: string | undefined
       Object.defineProperty(match, DERIVE_ID, { value: () => (id ??= monitor.matchId(cursor, index, fields)) })
       return Object.defineProperty(match, "id", LAZY_ID) as TypedMatch

@@ -36,14 +36,8 @@ export const eventReader = <A>(
   path = "event",
 ): ((json: unknown) => Result.Result<A, string>) => {
   const decode = Schema.decodeUnknownResult(Schema.toCodecJson(schema))
-  return (json) => {
-    // Collecting all problems would rule out a compiled decoder.
-    const decoded = decode(json)
-    if (Result.isSuccess(decoded)) return decoded
-    return Result.mapError(decode(json, { errors: "all" }), ({ issue }) =>
-      problemsText(under(path, payloadProblems(issue))),
-    )
-  }
+  return (json) =>
+    Result.mapError(decode(json, { errors: "all" }), ({ issue }) => problemsText(under(path, payloadProblems(issue))))
 }
 
 export const readerOf = (subscription: Subscription): Reader => {

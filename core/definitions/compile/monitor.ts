@@ -3,7 +3,7 @@ import { errorText } from "../../base/error-text.ts"
 import { oncePerObject } from "../../base/shared-values.ts"
 import type { MonitorLists } from "../../flow/lists/monitor-lists.ts"
 import { revisionOf } from "../../model/canonical.ts"
-import { eventRenderer } from "../../model/event-json.ts"
+import { eventRenderer, typedEventRenderer } from "../../model/event-json.ts"
 import type { EventShape } from "../../model/fields.ts"
 import { isAlertGate, observesMisses, windowOf } from "../../model/gate.ts"
 import { matchIdDeriver } from "../../model/match-id.ts"
@@ -118,6 +118,7 @@ export const monitorProblems = (plugin: SourcePlugin | null, parts: MonitorParts
 }
 
 const rendererOf = oncePerObject(eventRenderer)
+const typedRendererOf = oncePerObject(typedEventRenderer)
 
 /**
  * Compiles a monitor against the plugin of its network, or returns all its problems.
@@ -167,6 +168,8 @@ export const compileMonitor = (
   return Result.succeed({
     selector,
     sharing,
+    // Few monitors are scanned, so it is compiled at its first use.
+    renderTyped: (fields) => typedRendererOf(shape)(fields),
     mayHit,
     mayMatch: needsOnlyHits ? mayHit : undefined,
     peers: described.peers?.map((use) => ({ ...use, path: `selector.${use.path}` })),

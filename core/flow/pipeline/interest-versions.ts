@@ -1,4 +1,5 @@
 import { type Effect, Semaphore } from "effect"
+import type { Fields } from "../../model/fields.ts"
 import type { ExtensionUse } from "../../plugin/contract/extension.ts"
 import type { Interest, InterestSet, PeerUse } from "../../plugin/contract/source.ts"
 import type { CompiledMonitor } from "./matcher.ts"
@@ -16,6 +17,8 @@ export interface ActiveMonitor {
   readonly extensions?: ReadonlyArray<ExtensionUse>
   /** An object that keeps this monitor's shape and expressions cached, so that other monitors can share them. */
   readonly sharing?: object
+  /** Like `compiled.render`, but gives the event as a program gets it. */
+  readonly renderTyped?: (fields: Fields) => unknown
 }
 
 /**
