@@ -36,8 +36,7 @@ export const absenceFields = (opened: RecordType): RecordType => ({
 /** Integers of up to this many bits are numbers, as in viem. */
 const MAX_NUMBER_BITS = 48
 
-export const isSmallInteger = (width: Width | undefined): boolean =>
-  (width?.bits ?? Infinity) <= MAX_NUMBER_BITS
+export const isSmallInteger = (width: Width | undefined): boolean => (width?.bits ?? Infinity) <= MAX_NUMBER_BITS
 
 const Digits = Schema.String.check(Schema.isPattern(/^-?\d+$/, { expected: "an integer" }))
 const SmallInteger = Digits.pipe(Schema.decodeTo(Schema.Finite, SchemaTransformation.numberFromString))

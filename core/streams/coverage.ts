@@ -1,7 +1,6 @@
 /* Tells whether the feed has all the matches of a lane's monitors after its scanned blocks. */
-import { isRecheckable } from "../flow/pipeline/skipped.ts"
-import { isUndecodable } from "../flow/pipeline/undecodable.ts"
 import { isAfter } from "../model/cursor.ts"
+import type { LateMatch } from "../storage/operations/streams.ts"
 import type { SkippedRange } from "../storage/stored.ts"
 import type { Lane, Snapshot } from "./lane.ts"
 
@@ -27,24 +26,35 @@ export const skippedRanges = (lane: Lane, snapshot: Snapshot): ReadonlyArray<Ski
 
 /** Whether the network runs a lane's monitors now, so that its next blocks will be in the feed. */
 export const runsMonitors = (lane: Lane, snapshot: Snapshot): boolean =>
-  monitorsOf(lane, snapshot).every(({ isWanted, effectiveFrom }) => isWanted && effectiveFrom !== null)
+  monitorsOf(lane, snapshot).every(({ id, isWanted, effectiveFrom }) => {
+    // A lane that follows the stored monitors wants no matches of a disabled one.
+    if (lane.options.own === null && lane.options.isDisabled(id)) return true
+    return isWanted && effectiveFrom !== null
+  })
+
+/** Whether a match that the feed has got after the scan of its block, or before the first block, is news to the reader. */
+export const addsToScan = (
+  { options, place }: Lane,
+  { cursor, revision, isRechecked }: Pick<LateMatch, "cursor" | "revision"> & { readonly isRechecked: boolean },
+): boolean => {
+  // A backfill can reach before the network's start.
+  if (cursor.primary < place.first) return !options.isTable && typeof place.from === "string"
+  // The node may have left out a match that a recheck finds.
+  return isRechecked || (!options.isTable && !place.revisions.includes(revision))
+}
 
 /**
  * The first block after the scanned ones whose matches the feed may lack. It is Infinity if those are only blocks that the
  * reader has yet to get, and null if the feed has all.
  */
 export const firstLacking = (lane: Lane, snapshot: Snapshot): number | null => {
+  if (lane.trustsFeed) return null
   const { committed } = snapshot
-  const { at, scanned } = lane.place
-  const lastHad = (lane.trustsFeed ? at : scanned).primary
-  const skipped = skippedRanges(lane, snapshot).filter(
-    (range) =>
-      Math.min(range.to, committed.primary) > lastHad &&
-      (!lane.trustsFeed || (isRecheckable(range) && !isUndecodable(range))),
-  )
-  if (skipped.length > 0) return Math.max(lastHad + 1, Math.min(...skipped.map(({ from }) => from)))
+  const { scanned } = lane.place
+  const skipped = skippedRanges(lane, snapshot).filter(({ to }) => Math.min(to, committed.primary) > scanned.primary)
+  if (skipped.length > 0) return Math.max(scanned.primary + 1, Math.min(...skipped.map(({ from }) => from)))
   const hasOthers = monitorsOf(lane, snapshot).some(
     ({ isWanted, effectiveFrom }) => !isWanted || isAfter(effectiveFrom ?? committed, scanned),
   )
-  return hasOthers && !lane.trustsFeed ? Infinity : null
+  return hasOthers ? Infinity : null
 }

@@ -1,5 +1,5 @@
 /* Runs a lane for each network of a Stream, and gives their steps one position. */
-import { Clock, Context, Effect, FiberMap, Latch, Queue, Schedule, Scope, Stream } from "effect"
+import { Clock, Context, Effect, FiberMap, Latch, Predicate, Queue, Schedule, Scope, Stream } from "effect"
 import type { DefinitionInvalid } from "../actions/error.ts"
 import { formatCount } from "../base/format.ts"
 import { type InvalidPosition, type NotFound, StalePosition } from "../definitions/error.ts"
@@ -27,6 +27,8 @@ export interface Followed extends Omit<Step, "isCurrent" | "before" | "after"> {
   readonly after: Place | null
   /** Whether the reader has then caught up with every chain. */
   readonly isLive: boolean
+  /** The last cursor of this network that the reader had when the Stream began. Null if that is unknown. */
+  readonly hadUpTo: Cursor | null
   /** The position with this place in the step's network. */
   readonly positionAt: (place: Place | null) => string
 }
@@ -52,7 +54,11 @@ const withPlace = (base: Position, network: string, place: Place | null): Positi
 }
 
 /** The place before a lane's first block. It waits until the network has fixed its start. */
-const firstPlace = Effect.fnUntraced(function* (network: string, from: Place["from"], announcements: Announcements) {
+const firstPlace = Effect.fnUntraced(function* (
+  network: string,
+  { from, revisions }: Pick<Place, "from" | "revisions">,
+  announcements: Announcements,
+) {
   const storage = yield* Storage
   while (true) {
     const changed = announcements.changed.next
@@ -61,7 +67,15 @@ const firstPlace = Effect.fnUntraced(function* (network: string, from: Place["fr
       const at = typeof from === "number" ? startOf(from) : from === "now" ? snapshot.committed : snapshot.start
       const feed = new Map([[network, from === "now" ? snapshot.feedPosition : snapshot.deletedAt]])
       const ofFeed = { at, anchor: null, isUnsure: false, wentBackAt: 0, feed }
-      return { from, first: nextOf(at), ...ofFeed, scanned: at, scanAnchor: null, isScanning: false } satisfies Place
+      return {
+        from,
+        revisions,
+        first: nextOf(at),
+        ...ofFeed,
+        scanned: at,
+        scanAnchor: null,
+        isScanning: false,
+      } satisfies Place
     }
     yield* Effect.timeoutOption(changed, "100 millis")
   }
@@ -177,7 +191,9 @@ export const makeFollow = Effect.fnUntraced(function* (
         behind.size + position.left.length === 0 &&
         lanes.values().every((lane) => lane.network === network || lane.isCurrent)
       const ends = new Map(announcements.newest.entries().filter(([id]) => !plan.from.has(id)))
-      return { ...step, isLive, positionAt: (place) => write(withPlace(base, network, place), ends) }
+      const isNew = after === null || plan.own === null
+      const hadUpTo = plan.position.places.get(network)?.at ?? (isNew ? EVERYTHING : null)
+      return { ...step, isLive, hadUpTo, positionAt: (place) => write(withPlace(base, network, place), ends) }
     }
 
     const run = Effect.fnUntraced(function* (emit: (step: AnyStep) => Effect.Effect<unknown>) {
@@ -206,8 +222,9 @@ export const makeFollow = Effect.fnUntraced(function* (
         const kept = plan.position.places.get(network)
         // A stored monitor has moved here, so the feed has all that it has matched.
         const hasMoved = plan.own === null && kept === undefined && (plan.change !== null || !plan.from.has(network))
-        const place =
-          kept ?? (yield* firstPlace(network, hasMoved ? "beginning" : plan.from.get(network)!, announcements))
+        const from = hasMoved ? "beginning" : plan.from.get(network)!
+        const revisions = isTable ? [] : [...new Set(plan.revisions.values())].filter(Predicate.isString)
+        const place = kept ?? (yield* firstPlace(network, { from, revisions }, announcements))
         const own = plan.own?.filter((monitor) => monitor.network === network) ?? null
         const startsClean = kept === undefined && own !== null && (isTable || after !== null)
         const options = {
@@ -216,6 +233,7 @@ export const makeFollow = Effect.fnUntraced(function* (
           own,
           isTable,
           typing: makeTyping(monitors, network, own),
+          isDisabled: (id: string) => chains.catalog.monitors.get(id)?.stored.definition.enabled === false,
           journalDepth: () => chains.journalDepth(network),
           emit: emitWhenReady,
         }

@@ -16,7 +16,7 @@ import type { ItemFilter } from "../history/feed/item-filter.ts"
 import { decodePosition } from "../history/feed/position.ts"
 import { awaitSlice } from "../history/feed/time-slices.ts"
 import { matchView, type SharedItem } from "../history/feed/view.ts"
-import { firstLacking, revisionsOf } from "./coverage.ts"
+import { addsToScan, firstLacking, revisionsOf, runsMonitors } from "./coverage.ts"
 import { type Found, justBefore, type Lane, type Snapshot } from "./lane.ts"
 import type { Place } from "./position.ts"
 
@@ -95,11 +95,14 @@ export const makeFromFeed = Effect.fnUntraced(function* (lane: Lane, shared: Sha
   }
 
   const read: Effect.Effect<Unchecked, Effect.Error<ReturnType<typeof storage.feedPage>>> = Effect.gen(function* () {
-    const own = (reader ??= new FeedReader(shared, filter, lane.place.feed, (item) => pending.push(item)))
+    const current = (reader ??= new FeedReader(shared, filter, lane.place.feed, (item) => pending.push(item)))
     const enough = pending.length + STEP
-    do yield* Effect.andThen(awaitSlice, own.read)
-    while (!own.isAtEnd && pending.length < enough)
-    const passed = Math.max(own.positions.get(network) ?? 0, own.isAtEnd ? (shared.log.read.get(network) ?? 0) : 0)
+    do yield* Effect.andThen(awaitSlice, current.read)
+    while (!current.isAtEnd && pending.length < enough)
+    const passed = Math.max(
+      current.positions.get(network) ?? 0,
+      current.isAtEnd ? (shared.log.read.get(network) ?? 0) : 0,
+    )
     const isAtEnd = passed >= (announcements.newest.get(network) ?? 0)
     return { passed, isAtEnd, stale: null }
   }).pipe(Effect.catchTag("StalePosition", (stale) => Effect.succeed({ passed: 0, isAtEnd: false, stale })))
@@ -171,15 +174,22 @@ export const makeFromFeed = Effect.fnUntraced(function* (lane: Lane, shared: Sha
     lane.forgetHead()
   }
 
-  /** Whether an item is news to the reader. Among scanned blocks, only a late match is, because the node may lack it. */
-  const concernsReader = (item: StoredFeedItem, revisions: ReadonlyMap<string, string>): boolean => {
-    const wanted = options.own === null ? item.position <= (atStart?.position ?? 0) && atStart!.revisions : revisions
-    if (wanted && wanted.get(item.monitor) !== item.revision) return false
-    const { from, first, scanned } = lane.place
+  /** Whether an item is of a revision that the reader wants. */
+  const isWanted = (
+    { monitor, revision, position }: StoredFeedItem,
+    revisions: ReadonlyMap<string, string>,
+  ): boolean => {
+    if (options.own !== null) return revisions.get(monitor) === revision
+    return atStart === null || position > atStart.position || atStart.revisions.get(monitor) === revision
+  }
+
+  /** Whether an item is news to the reader. The undo of scanned blocks stands for their retractions. */
+  const isNews = (item: StoredFeedItem): boolean => {
     const cursor = cursorOf(item)
-    // A backfill can reach before the network's start.
-    if (cursor.primary < first) return !options.isTable && typeof from === "string"
-    return isAfter(cursor, scanned) || (item.kind === "match" && item.late && item.isBackfilled !== true)
+    if (isAfter(cursor, lane.place.scanned)) return true
+    if (item.kind === "retracted" && cursor.primary >= lane.place.first) return false
+    const isRechecked = item.kind === "match" && item.late === true && item.isBackfilled !== true
+    return addsToScan(lane, { cursor, revision: item.revision, isRechecked })
   }
 
   /** The items as a `Feed.stream` gets them. Null if the match of a retraction was pruned meanwhile. */
@@ -254,13 +264,13 @@ export const makeFromFeed = Effect.fnUntraced(function* (lane: Lane, shared: Sha
       return true
     }
     const revisions = revisionsOf(lane, snapshot)
-    if (options.own === null && !lane.trustsFeed) {
+    if (options.own === null && !lane.trustsFeed && runsMonitors(lane, snapshot)) {
       atStart = { position: snapshot.feedPosition, revisions }
       lane.trustsFeed = true
     }
 
-    const own = items.filter(({ stored }) => concernsReader(stored, revisions))
-    const taken = options.isTable ? asRows(own) : yield* asItems(own)
+    const news = items.filter(({ stored }) => isWanted(stored, revisions) && isNews(stored))
+    const taken = options.isTable ? asRows(news) : yield* asItems(news)
     if (taken === null || "primary" in taken) {
       yield* leave(snapshot, taken ?? undefined)
       return true

@@ -23,9 +23,9 @@ import { scanAll } from "../history/backtest/scan.ts"
 import { MissingHistory } from "../history/feed/missing-history.ts"
 import { awaitSlice } from "../history/feed/time-slices.ts"
 import { matchView } from "../history/feed/view.ts"
-import { revisionsOf, runsMonitors, skippedRanges } from "./coverage.ts"
+import { addsToScan, revisionsOf, runsMonitors, skippedRanges } from "./coverage.ts"
 import type { Found, Lane, Snapshot } from "./lane.ts"
-import { Chains, type Scannable, storedMonitor } from "./monitors.ts"
+import { Chains, noLongerScannable, type Scannable, storedMonitor } from "./monitors.ts"
 
 /** The events of a step, beyond which it ends with their block. */
 const STEP = 5000
@@ -72,8 +72,8 @@ export const makeFromNode = Effect.fnUntraced(function* (lane: Lane) {
 
   /** Whether a block is on the network's fork. The network's own hash of it saves a request. */
   const stands = Effect.fnUntraced(function* ({ primary, hash }: Anchor) {
-    const [own] = yield* storage.anchors(network, primary, 1)
-    if (own?.primary === primary) return own.hash === hash
+    const [stored] = yield* storage.anchors(network, primary, 1)
+    if (stored?.primary === primary) return stored.hash === hash
     const block = yield* withSource((source) => source.blockAt?.(primary) ?? Effect.succeed({ hash }))
     return block.hash === hash
   })
@@ -101,7 +101,7 @@ export const makeFromNode = Effect.fnUntraced(function* (lane: Lane) {
     lane.forgetHead()
   })
 
-  const ownLateMatches = (all: ReadonlyArray<LateMatch>, snapshot: Snapshot) => {
+  const wantedAmong = (all: ReadonlyArray<LateMatch>, snapshot: Snapshot) => {
     const revisions = revisionsOf(lane, snapshot)
     return all.filter(({ monitor, revision }) => revisions.get(monitor) === revision)
   }
@@ -150,7 +150,7 @@ export const makeFromNode = Effect.fnUntraced(function* (lane: Lane) {
       const found = hits.filter(isInRange)
       // A recheck has found these, so a node may leave them out again.
       const late = yield* storage.lateMatches(network, { blocks: { from: at.primary, to: upTo.primary } })
-      const missing = ownLateMatches(late, snapshot).filter(isInRange).map(matchView).map(options.typing.ofStored)
+      const missing = wantedAmong(late, snapshot).filter(isInRange).map(matchView).map(options.typing.ofStored)
       if (missing.length === 0) return found
       const ids = new Set(found.map(({ id }) => id))
       return [...found, ...missing.filter(({ id }) => !ids.has(id))].toSorted((a, b) =>
@@ -165,6 +165,8 @@ export const makeFromNode = Effect.fnUntraced(function* (lane: Lane) {
         const anchors = [...batch.resume, ...eventAnchorsOf(batch)].toSorted((a, b) => a.primary - b.primary)
         for (const anchor of anchors)
           if (anchor.primary > (lane.scanAnchors.at(-1)?.primary ?? -1)) lane.scanAnchors.push(anchor)
+        const final = lane.finalBefore(to.primary).primary
+        lane.scanAnchors = lane.scanAnchors.filter(({ primary }, i, all) => primary >= final || i === all.length - 1)
       }
       const scanAnchor = fork === null ? null : (lane.scanAnchors.at(-1) ?? lane.place.scanAnchor)
       let begin = 0
@@ -208,7 +210,12 @@ export const makeFromNode = Effect.fnUntraced(function* (lane: Lane) {
               answers,
               waiting: noteStall,
             },
-            { onBatch, onRetry, onUnreadable: (from, last, reason) => lacking({ from, to: last }, reason) },
+            {
+              onBatch,
+              onRetry,
+              onReorg: otherFork,
+              onUnreadable: (from, last, reason) => lacking({ from, to: last }, reason),
+            },
           ),
         )
         // Batches without events are not proven, and a source need not tell the hash of its last block.
@@ -226,20 +233,21 @@ export const makeFromNode = Effect.fnUntraced(function* (lane: Lane) {
     lane.place = { ...lane.place, at: to, scanned: to }
   })
 
-  /** Deals with the matches that the network has found late in blocks that are already scanned. */
+  /** Deals with a page of the matches that the network has found late in blocks that the reader has passed. */
   const takeLateMatches = Effect.fnUntraced(function* (snapshot: Snapshot) {
     const { first, at, feed, scanAnchor } = lane.place
-    const positions = { after: feed.get(network) ?? 0, upTo: snapshot.feedPosition }
-    const hasNews = at.primary >= first && positions.after < positions.upTo
-    const late = ownLateMatches(hasNews ? yield* storage.lateMatches(network, positions) : [], snapshot).filter(
-      ({ cursor }) => cursor.primary >= first && !isAfter(cursor, at),
+    const page = { after: feed.get(network) ?? 0, upTo: snapshot.feedPosition, limit: STEP }
+    const mayHaveNews = page.after < page.upTo && (at.primary >= first || !options.isTable)
+    const all = mayHaveNews ? yield* storage.lateMatches(network, page) : []
+    const late = wantedAmong(all, snapshot).filter(
+      (match) => !isAfter(match.cursor, at) && addsToScan(lane, { ...match, isRechecked: !match.isBackfilled }),
     )
     if (late.length > 0 && options.isTable)
       lane.scanAfter(
         startOf(late.reduce((lowest, { cursor }) => Math.min(lowest, cursor.primary), Infinity)),
         scanAnchor,
       )
-    const place = { ...lane.place, feed: new Map([[network, snapshot.feedPosition]]) }
+    const place = { ...lane.place, feed: new Map([[network, all[STEP - 1]?.position ?? snapshot.feedPosition]]) }
     if (late.length === 0 || options.isTable) return void (lane.place = place)
     const items = late.map((one): Found => {
       const match = matchView(one)
@@ -257,14 +265,7 @@ export const makeFromNode = Effect.fnUntraced(function* (lane: Lane) {
     const monitors: Array<Scannable> = []
     for (const id of revisionsOf(lane, snapshot).keys()) {
       const monitor = storedMonitor(chains, id)
-      const reason = "since an edit, its matches can only come from the feed"
-      if (monitor === null)
-        return yield* new MissingHistory({
-          monitor: id,
-          from: nextOf(lane.place.at),
-          to: snapshot.committed.primary,
-          reason,
-        })
+      if (monitor === null) return yield* noLongerScannable(id, nextOf(lane.place.at), snapshot.committed.primary)
       monitors.push(monitor)
     }
     return monitors
@@ -273,7 +274,8 @@ export const makeFromNode = Effect.fnUntraced(function* (lane: Lane) {
   /** Scans towards the end of a snapshot, and joins the feed there if it can. Returns whether there is more at once. */
   const catchUp = Effect.fnUntraced(function* (snapshot: Snapshot) {
     const { committed } = snapshot
-    yield* takeLateMatches(snapshot)
+    do yield* takeLateMatches(snapshot)
+    while (lane.place.feed.get(network) !== snapshot.feedPosition)
     // A scan would replace the anchor, and `checkFork` cannot judge that until the network has come back to it.
     const unproven = lane.place.scanAnchor?.primary ?? -1
     if (unproven > Math.max(committed.primary, lane.place.at.primary)) return false
@@ -290,13 +292,14 @@ export const makeFromNode = Effect.fnUntraced(function* (lane: Lane) {
       }
       const { at, scanAnchor } = lane.place
       const fork = yield* storage.anchors(network, committed.primary, committed.primary - at.primary + 1)
-      const own = fork.find(({ primary }) => primary === scanAnchor?.primary)
+      const stored = fork.find(({ primary }) => primary === scanAnchor?.primary)
       // The network has rolled back since the snapshot.
-      if ((own !== undefined && own.hash !== scanAnchor!.hash) || fork[0]?.hash !== snapshot.anchor?.hash) return true
+      if ((stored !== undefined && stored.hash !== scanAnchor!.hash) || fork[0]?.hash !== snapshot.anchor?.hash)
+        return true
       yield* scan(monitors, snapshot, end, fork)
     }
     lane.scansTo = null
-    const joins = options.own === null || (!isAfter(committed, end) && runsMonitors(lane, snapshot))
+    const joins = lane.trustsFeed || (!isAfter(committed, end) && runsMonitors(lane, snapshot))
     if (joins && options.own === null) lane.trustsFeed = true
     yield* lane.advance([], { ...lane.place, isScanning: !joins }, lane.hasCaughtUp(snapshot))
     return joins

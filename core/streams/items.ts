@@ -1,7 +1,7 @@
 /* Turns the steps of lanes into the items of `Feed.stream`, which has retractions in place of undos. */
 import { Stream } from "effect"
 import { StalePosition } from "../definitions/error.ts"
-import { type Cursor, isAfter } from "../model/cursor.ts"
+import { type Cursor, isAfter, maxCursor } from "../model/cursor.ts"
 import type { FeedEvent } from "./event.ts"
 import type { UnreadableMatch } from "../history/feed/typed.ts"
 import type { Followed, FollowError } from "./follow.ts"
@@ -31,6 +31,11 @@ class Remembered {
     const [oldest] = this.#matches.values()
     this.#matches.delete(oldest!.id)
     if (isAfter(oldest!.cursor, this.#after)) this.#after = oldest!.cursor
+  }
+
+  clear(): void {
+    this.#after = this.#matches.values().reduce((last, { cursor }) => maxCursor(last, cursor), this.#after)
+    this.#matches.clear()
   }
 
   /** Forgets the matches after a cursor, and returns them. Null if the reader may hold others there. */
@@ -76,12 +81,10 @@ export const itemsOf = (
   }
 
   const itemsOfStep = (step: Followed): Stream.Stream<Item, StalePosition | UnreadableMatch> => {
-    const { network, undo, before, after: end, positionAt } = step
+    const { network, undo, hadUpTo, after: end, positionAt } = step
+    const memory = hadUpTo === null ? undefined : remembered.getOrInsertComputed(network, () => new Remembered(hadUpTo))
     const items = undo === null ? [] : retractionsOf(step, undo)
     if (items instanceof StalePosition) return Stream.fail(items)
-    if (end?.scanAnchor == null && undo === null) remembered.delete(network)
-    else if (!remembered.has(network)) remembered.set(network, new Remembered(before!.at))
-    const memory = remembered.get(network)
 
     for (const [i, found] of step.items.entries()) {
       const { id, monitor, event, cursor, time, stored } = found
@@ -107,6 +110,8 @@ export const itemsOf = (
       memory?.note(item)
       items.push(item)
     }
+    // The feed retracts what a reorg drops, unless that was scanned.
+    if (end?.scanAnchor == null) memory?.clear()
     lastPosition = items.at(-1)?.position ?? lastPosition
     return Stream.fromArray(items)
   }

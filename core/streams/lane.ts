@@ -62,6 +62,8 @@ export interface LaneOptions {
   /** Whether the reader gets each match once and in order, with an undo in place of retractions and late matches. */
   readonly isTable: boolean
   readonly typing: Typing
+  /** Whether a monitor is disabled where it is stored. */
+  readonly isDisabled: (monitor: string) => boolean
   readonly journalDepth: () => number
   readonly emit: (step: Step) => Effect.Effect<unknown>
 }
@@ -77,7 +79,10 @@ export class Lane {
   /** The undo that the next step begins with. */
   undo: Cursor | null
   isCurrent = false
-  /** Whether a stored monitor's earlier edits, and the events that its network could not match, are accepted as they are. */
+  /**
+   * Set once a lane that follows the stored monitors has joined the feed. It then stays there through edits and skipped
+   * blocks, whose matches a backfill or a recheck brings late.
+   */
   trustsFeed: boolean
   /** Hashes of the scanned blocks that a reorg can still replace, oldest first. They tell how far back it goes. */
   scanAnchors: Array<Anchor> = []

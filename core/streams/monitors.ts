@@ -9,6 +9,7 @@ import { NotFound } from "../definitions/error.ts"
 import { decodeDefinition } from "../definitions/input/decode-definition.ts"
 import { MonitorLists } from "../flow/lists/monitor-lists.ts"
 import type { ActiveMonitor } from "../flow/pipeline/interest-versions.ts"
+import { MissingHistory } from "../history/feed/missing-history.ts"
 import { problemsText } from "../model/problem.ts"
 import { MonitorDefinition } from "../model/resource.ts"
 import type { Plugins } from "../plugin/registry.ts"
@@ -38,6 +39,15 @@ export const notStored = (monitor: string) =>
     resource: `monitor "${monitor}"`,
     advice: "a Stream does not store it, so list it in `resources.monitors`, or call `putMonitor` first",
   })
+
+/** The error of a Stream that has blocks left to scan for a monitor which has got a gate, a list or the like meanwhile. */
+export const noLongerScannable = (monitor: string, from: number, to: number): MissingHistory => {
+  const error = new MissingHistory({ monitor, from, to })
+  error.message =
+    `this Stream may lack blocks ${from} to ${to} of monitor "${monitor}", and since an edit, its matches can only come from ` +
+    `the feed. Call \`resources.backfillMonitor("${monitor}", { from: ${from} })\`, and run the Stream with \`ifChanged: "continue"\``
+  return error
+}
 
 /** Compiles a monitor, or completes the sentence "it …" with why only the feed can have its matches. */
 const compile = (

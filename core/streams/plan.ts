@@ -6,9 +6,8 @@ import { revisionOf } from "../model/canonical.ts"
 import { nextOf } from "../model/cursor.ts"
 import type { TypedMonitor } from "../plugin/typed-monitor.ts"
 import { Storage } from "../storage/storage.ts"
-import { MissingHistory } from "../history/feed/missing-history.ts"
 import { namesOf, ofOtherMonitors, type Revisions, revisionsIn, warningOfEdits } from "../history/feed/monitor-mark.ts"
-import { Chains, notStored, ownMonitor, type Scannable, storedMonitor } from "./monitors.ts"
+import { Chains, noLongerScannable, notStored, ownMonitor, type Scannable, storedMonitor } from "./monitors.ts"
 import { type Place, type Position, readPosition, type Saved } from "./position.ts"
 
 export interface FollowRequest {
@@ -122,8 +121,7 @@ const planWith = Effect.fnUntraced(function* (
 const requireJoined = Effect.fnUntraced(function* (saved: Saved | null, monitor: string) {
   for (const [network, { isScanning, at }] of saved?.position?.places ?? []) {
     const to = isScanning ? (yield* (yield* Storage).pipeline(network))?.committed?.primary : undefined
-    const reason = "since an edit, its matches can only come from the feed"
-    if (to !== undefined && to > at.primary) return yield* new MissingHistory({ monitor, from: nextOf(at), to, reason })
+    if (to !== undefined && to > at.primary) return yield* noLongerScannable(monitor, nextOf(at), to)
   }
 })
 
@@ -151,7 +149,7 @@ export const planOf = Effect.fnUntraced(function* (request: FollowRequest) {
           )
     if (Result.isSuccess(compiled)) monitors.push(compiled.success)
     else if (needsChain) return yield* onlyInFeed(id, compiled.failure, request)
-    else return yield* Effect.as(requireJoined(saved, id), null)
+    else return ifChanged === "continue" ? null : yield* Effect.as(requireJoined(saved, id), null)
   }
   return yield* planWith(monitors, saved, request)
 })

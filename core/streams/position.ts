@@ -1,7 +1,7 @@
 /*
  * The position of a Stream that can read the chain. It is a token of the feed (history/feed/position.ts), so `feed.open` and GraphQL
  * accept it, with one more mark: which blocks the reader has in each network. The numbers of the feed are then only a short
- * cut, and no position is ever too old.
+ * cut, and pruning makes no position stale.
  */
 import { Option, Record, Schema, Struct } from "effect"
 import { InvalidPosition } from "../definitions/error.ts"
@@ -15,6 +15,8 @@ const Blocks = Schema.Struct({
   /** The option `from` for this network, and the block that it stands for. */
   from: Schema.Union([Schema.Int, Schema.Literals(["beginning", "now"])]),
   first: Schema.Int,
+  /** The revisions that a `Feed.stream` began with. A backfill of any other finds matches that no scan has given it. */
+  revisions: Schema.Array(Schema.String),
   /** The reader has all matches up to here, and no later ones. */
   at: Cursor,
   /** The hash that the network had at `at`. Null unless the reader had then read the feed to its end. */

@@ -98,7 +98,9 @@ export const runLane = Effect.fnUntraced(function* (lane: Lane, run: LaneRun) {
       Effect.as(node.noteStall(reason), "retry" as const),
     ),
     // An outage of the database has a fault of its own.
-    Effect.catchTag("StorageError", () => Effect.succeed("retry" as const)),
+    Effect.catchTag("StorageError", (error) =>
+      error.retryable ? Effect.succeed("retry" as const) : Effect.fail(error),
+    ),
   )
 
   /** All that a lane waits for. The live log also changes for other networks. */

@@ -12,6 +12,8 @@ export interface ScanHandlers<E> {
   readonly onUnreadable: (from: number, to: number, reason: string) => Effect.Effect<void, E>
   /** Called before a failed read is tried again. */
   readonly onRetry: (reason: string) => Effect.Effect<void, E>
+  /** Makes the error for a primary that a reorg has replaced. By default it is that of a backtest. */
+  readonly onReorg?: (primary: number) => Conflict
 }
 
 /** How often one primary must fail while the source answers otherwise, before its neighbours are tried. */
@@ -51,7 +53,7 @@ const failureOf = <E>(read: Effect.Effect<unknown, E | SourceUnavailable>) =>
 export const scanAll = Effect.fnUntraced(function* <E>(
   source: Source<unknown>,
   { from, to, ...request }: Parameters<Source<unknown>["scan"]>[0],
-  { onBatch, onUnreadable, onRetry }: ScanHandlers<E>,
+  { onBatch, onUnreadable, onRetry, onReorg = reorganised }: ScanHandlers<E>,
 ): Effect.fn.Return<void, E | Conflict | SourceRefused> {
   let next = from
   let last: Anchor | undefined
@@ -68,7 +70,7 @@ export const scanAll = Effect.fnUntraced(function* <E>(
 
   const checkFork = Effect.gen(function* () {
     if (last === undefined || source.blockAt === undefined) return
-    if ((yield* source.blockAt(last.primary)).hash !== last.hash) return yield* reorganised(last.primary)
+    if ((yield* source.blockAt(last.primary)).hash !== last.hash) return yield* onReorg(last.primary)
   })
 
   const read = Effect.fnUntraced(function* (end: number) {
@@ -121,7 +123,7 @@ export const scanAll = Effect.fnUntraced(function* <E>(
     if (!(yield* untilUp)) continue
     // The chain may have become shorter than the range.
     if (source.head !== undefined && (yield* Effect.orElseSucceed(source.head, () => ({ latest: to }))).latest < to)
-      return yield* reorganised(to)
+      return yield* onReorg(to)
     failures = span === 1 ? failures + 1 : 0
     span = 1
     if (failures < ATTEMPTS) {

@@ -34,8 +34,13 @@ export interface NetworkSnapshot {
   readonly monitors: ReadonlyArray<MonitorProgress & { readonly network: string }>
 }
 
-/** A match that its network has found after later blocks, as by a recheck. */
-export type LateMatch = Pick<MatchItem, "monitor" | "revision" | "position" | "life" | "cursor" | "time" | "payload">
+/** A match that its network has found after later blocks, as by a recheck or a backfill. */
+export type LateMatch = Pick<
+  MatchItem,
+  "monitor" | "revision" | "position" | "life" | "cursor" | "time" | "payload"
+> & {
+  readonly isBackfilled: boolean
+}
 
 /** One network of a Stream that is open in some process. */
 export interface OpenStream {
@@ -66,10 +71,12 @@ export interface StreamOperations {
     monitors: ReadonlyArray<string>,
     primary: number,
   ) => Read<NetworkSnapshot | null>
-  /** @internal The late matches that stand in the feed, among some blocks or some positions. */
+  /** @internal The late matches that stand in the feed: those of some blocks without backfilled ones, or a page of all. */
   readonly lateMatches: (
     network: string,
-    among: { readonly blocks: PrimaryRange } | { readonly after: number; readonly upTo: number },
+    among:
+      | { readonly blocks: PrimaryRange }
+      | { readonly after: number; readonly upTo: number; readonly limit: number },
   ) => Read<ReadonlyArray<LateMatch>>
   /** @internal The position of each monitor's last item when its network was deleted. */
   readonly deletedItems: () => Read<ReadonlyArray<{ network: string; monitor: string; position: number }>>
@@ -111,8 +118,8 @@ const LATE = rowOf({
   position: m.position.narrow<number>(),
   cursor: cursorIn(m),
   time: m.eventTime,
+  isBackfilled: m.late.map((late) => late === LATENESS.backfilled),
 })
-const IS_LATE = `late = ${LATENESS.late} AND ended = 0`
 
 const OPEN = rowOf(columnsOf(OpenStreamEntity))
 const DELETED = rowOf(columnsOf(DeletedFeedEntity))
@@ -122,10 +129,11 @@ export const streamSql = {
     WHERE p.network = $1`,
   // The order and `coalesce` keep PostgreSQL from reading all the network's matches through an index on the position.
   lateInBlocks: sql`SELECT ${LATE} FROM matches ${indexedBy("matches_identity")}
-    WHERE network = $1 AND primary_pos BETWEEN $2 AND $3 AND ${IS_LATE} AND coalesce(position, 0) > 0
+    WHERE network = $1 AND primary_pos BETWEEN $2 AND $3 AND late = ${String(LATENESS.late)} AND ended = 0 AND coalesce(position, 0) > 0
     ORDER BY primary_pos, secondary_pos`,
   lateAtPositions: sql`SELECT ${LATE} FROM matches
-    WHERE network = $1 AND position > $2 AND position <= $3 AND ${IS_LATE} ORDER BY position`,
+    WHERE network = $1 AND position > $2 AND position <= $3 AND late <> ${String(LATENESS.live)} AND ended = 0
+    ORDER BY position LIMIT $4`,
   deletedItems: sql`SELECT ${DELETED} FROM deleted_feeds WHERE network > ''`,
   openStreams: sql`SELECT ${OPEN} FROM open_streams WHERE network > '' AND open_until > $1 ORDER BY network, reader`,
   putOpenStream: sql`INSERT INTO open_streams
@@ -166,7 +174,7 @@ export const streamOperations = ({ read }: Database): StreamOperations => ({
     read("lateMatches", () =>
       "blocks" in among
         ? LATE.all(streamSql.lateInBlocks, network, among.blocks.from, among.blocks.to)
-        : LATE.all(streamSql.lateAtPositions, network, among.after, among.upTo),
+        : LATE.all(streamSql.lateAtPositions, network, among.after, among.upTo, among.limit),
     ),
 
   deletedItems: () => read("deletedItems", () => DELETED.all(streamSql.deletedItems)),

@@ -9,10 +9,12 @@ import {
   StalePosition,
   type StreamOptions,
 } from "../../../core/index.ts"
+import { noBlockZero } from "../../../server/devnet/simulated/faults/first-block.ts"
 import { transfer } from "../../../server/devnet/simulated/transfer.ts"
 import { describeEachDatabase } from "../../support/suites/databases.ts"
 import { waitFor, waitUntil } from "../../support/wait.ts"
 import { JOURNAL_DEPTH, makeService, type Monitor, range, transfersOf } from "./service.ts"
+import { startWithSlowStorage } from "./slow-storage.ts"
 
 type Server = Effect.Success<ReturnType<Effect.Success<ReturnType<typeof makeService>>["launch"]>>
 
@@ -47,7 +49,7 @@ const expectItems = Effect.fnUntraced(function* (
 
 /** The loop of the README, whose handler waits while `mayGoOn` is closed. */
 const startLoop = Effect.fnUntraced(function* (
-  server: Server,
+  server: Pick<Server, "run">,
   monitors: ReadonlyArray<Monitor>,
   options: StreamOptions = BEGINNING,
 ) {
@@ -180,6 +182,113 @@ describe("a Stream that can read the chain", () => {
       yield* server.putMonitor({ ...v2[0]!, network: "base" })
       pay(2, [21], chains.base)
       yield* loop.until([1, 11, 21])
+    }),
+  )
+})
+
+describe("a Stream that has scanned, in a program of 0.13.0,", () => {
+  /** The monitor is added after these transfers, so the feed lacks them. */
+  const withAddedMonitor = Effect.fnUntraced(function* (options?: Parameters<typeof makeService>[0]) {
+    const service = yield* makeService(options ?? FROM_START)
+    service.pay(1, [1])
+    service.pay(2, [11])
+    const server = yield* service.start([transfersOf("other", [5])])
+    yield* server.putMonitor(v1[0])
+    return { ...service, server }
+  })
+
+  it.live("gets the backfill of an edit, and not that of the definition which it has scanned with", () =>
+    Effect.gen(function* () {
+      const { pay, server } = yield* withAddedMonitor()
+      const backfill = Effect.andThen(
+        server.backfillMonitor("tokens", { from: 1 }),
+        waitFor("the backfill is done", server.backfills, ([job]) => job?.state === "DONE"),
+      )
+      const loop = yield* startLoop(server, v1)
+      pay(1, [2])
+      yield* loop.until([1, 2])
+      yield* backfill
+      yield* server.putMonitor(transfersOf("tokens", [2]))
+      pay(2, [12])
+      yield* loop.until([1, 2, 12])
+      yield* backfill
+      yield* loop.until([1, 2, 12, 11])
+    }),
+  )
+
+  it.live("gets what a backfill has found before the network's start", () =>
+    Effect.gen(function* () {
+      const { start, pay, chain } = yield* makeService()
+      pay(1, [1])
+      chain.mine(2)
+      const server = yield* start([transfersOf("other", [5])])
+      pay(1, [2])
+      yield* Effect.all([server.caughtUp, server.putMonitor(v1[0]), server.backfillMonitor("tokens", { from: 1 })])
+      yield* waitFor("the backfill is done", server.backfills, ([job]) => job?.state === "DONE")
+      pay(1, [3])
+      yield* expectItems(server, v1, BEGINNING, [1, 2, 3])
+    }),
+  )
+
+  it.live("survives a reorg of blocks in which it has found nothing", () =>
+    Effect.gen(function* () {
+      const { node, pay, chain } = yield* makeService()
+      pay(1, [1])
+      chain.mine(5 * JOURNAL_DEPTH)
+      const server = yield* startWithSlowStorage(node, [transfersOf("other", [5])], 1)
+      yield* server.putMonitor(v1[0])
+      chain.mine(1)
+      yield* server.caughtUp
+      const loop = yield* startLoop(server, v1)
+      yield* Effect.andThen(loop.until([1]), server.nextRound)
+      chain.reorg(1, { length: 2 })
+      pay(1, [2])
+      yield* loop.until([1, 2])
+    }),
+  )
+
+  it.live("has the blocks that its network was reading when the monitor was added", () =>
+    Effect.gen(function* () {
+      const { node, chain, pay } = yield* makeService()
+      pay(1, [1])
+      const server = yield* startWithSlowStorage(node, [transfersOf("other", [5])], 1)
+      const [isCommitting, mayCommit] = [yield* Latch.make(), yield* Latch.make()]
+      server.before.mint = Effect.andThen(isCommitting.open, mayCommit.await)
+      chain.mine(1, [transfer(1, 8, 9, 2), transfer(5, 8, 9, 0)])
+      yield* isCommitting.await
+      yield* server.putMonitor(v1[0])
+      const items = yield* Effect.forkChild(server.run(Stream.runCollect(Stream.take(Feed.stream(v1, BEGINNING), 2))))
+      yield* Effect.all([server.nextRound, mayCommit.open, server.caughtUp])
+      pay(1, [3])
+      assert.deepStrictEqual((yield* Fiber.join(items)).map(short), [1, 2])
+    }),
+  )
+
+  it.live("reads on in the feed after a gap whose blocks no node has", () =>
+    Effect.gen(function* () {
+      const { start, pay, chain, node } = yield* makeService({ config: { head_first: true } })
+      const first = yield* start(v1)
+      pay(1, [1, 2])
+      const saved = yield* expectItems(first, v1, BEGINNING, [1])
+      yield* Effect.andThen(first.caughtUp, first.stop)
+      chain.mine(200)
+      node.misbehave(noBlockZero(100))
+      const second = yield* start(v1)
+      pay(1, [3])
+      yield* expectItems(second, v1, saved, [2, 3])
+    }),
+  )
+
+  it.live("waits for a person if an edit leaves its scan unfinished", () =>
+    Effect.gen(function* () {
+      const { pay, server } = yield* withAddedMonitor()
+      const saved = yield* expectItems(server, v1, BEGINNING, [1])
+      yield* Effect.andThen(server.putList(LISTS.lists[0]!), server.putMonitor(listed(1)[0]))
+      pay(1, [2])
+      yield* server.caughtUp
+      const error = yield* Effect.flip(take(server, 1, listed(1), saved))
+      assert.match(error.message, /backfill.*ifChanged: "continue"/i)
+      yield* expectItems(server, listed(1), { ...saved, ifChanged: "continue" }, [2])
     }),
   )
 })

@@ -91,17 +91,18 @@ export const streams = (test: Test): void => {
 
       const { monitor, revision, cursor, time, payload } = match(at(4))
       assert.deepStrictEqual(yield* storage.lateMatches("net", { blocks: { from: 3, to: 5 } }), [
-        { monitor, revision, cursor, time, payload, position: 3, life: 1 },
+        { monitor, revision, cursor, time, payload, position: 3, life: 1, isBackfilled: false },
       ])
       assert.sameMembers(yield* blocksOf({ blocks: { from: 2, to: 6 } }), [2, 4, 6])
-      assert.deepStrictEqual(yield* blocksOf({ after: 0, upTo: 3 }), [2, 4])
-      assert.deepStrictEqual(yield* blocksOf({ after: 2, upTo: 4 }), [4, 6])
-      assert.isEmpty(yield* storage.lateMatches("other", { after: 0, upTo: 9 }))
+      assert.deepStrictEqual(yield* blocksOf({ after: 0, upTo: 3, limit: 9 }), [2, 4])
+      assert.deepStrictEqual(yield* blocksOf({ after: 2, upTo: 4, limit: 9 }), [4, 6])
+      assert.deepStrictEqual(yield* blocksOf({ after: 0, upTo: 4, limit: 1 }), [2])
+      assert.isEmpty(yield* storage.lateMatches("other", { after: 0, upTo: 9, limit: 9 }))
 
       yield* storage.invalidate(owner, { from: at(3), cause: "reorg" })
       yield* retractAll(owner)
       assert.deepStrictEqual(yield* blocksOf({ blocks: { from: 0, to: 9 } }), [2])
-      assert.deepStrictEqual(yield* blocksOf({ after: 0, upTo: 9 }), [2])
+      assert.deepStrictEqual(yield* blocksOf({ after: 0, upTo: 9, limit: 9 }), [2])
     }))
 
   test("a deleted network leaves the position of each monitor's last item, also of a pruned one or a retraction", () =>
