@@ -49,11 +49,21 @@ export const makeSteps = ({ scene, habits, oracle, books, service, newDatabase }
     ]
   }
 
+  /** A table can equal its chain by chance while the network is still on an abandoned fork, which it then follows. */
+  const networksHaveRead = async (): Promise<boolean> => {
+    const networks = (await service.ask(Resources.use((resources) => resources.networks))) ?? []
+    return oracle.chains.every(({ network, head }) => {
+      const isUsed = current().monitors.some((monitor) => monitor.network === network)
+      return !isUsed || networks.some(({ id, checkpoint }) => id === network && checkpoint?.cursor.primary === head)
+    })
+  }
+
   /** Waits until the books equal the chains, without mining. */
   const check = async () => {
     log("the books must become right")
-    if (await comesTrue(scene, PATIENCE, () => differences().length === 0)) books.checkedHeads = oracle.heads
-    else differences().forEach(report)
+    const isRight = async () => differences().length === 0 && (await networksHaveRead()) && differences().length === 0
+    if (await comesTrue(scene, PATIENCE, isRight)) books.checkedHeads = oracle.heads
+    else report(differences().join("; ") || "a network has not read its chain")
   }
 
   const mine = () => someChain().mine(random.pick([1, 1, 2, 3, JOURNAL_DEPTH + 2]))
