@@ -16,6 +16,7 @@ import type { Lists } from "../../flow/lists/lists.ts"
 import type { ListChange } from "../../storage/operations/lists.ts"
 import type { Catalog, MonitorEntry } from "../catalog/catalog.ts"
 import type { CheckedSet } from "../check/definitions.ts"
+import { usersAmong } from "../check/lists.ts"
 
 const HOLD_MS = 30_000
 
@@ -89,6 +90,7 @@ export class HeldRemovals {
       const monitors = [...catalog.monitors.values(), ...set.monitors]
       const recipients = recipientsIn(monitors)
       const ofTokens = tokensIn(monitors)
+      const usersOf = usersAmong(catalog, monitors)
       const now = yield* Clock.currentTimeMillis
       const before = this.#due
       this.clear()
@@ -106,7 +108,9 @@ export class HeldRemovals {
         const { id, recordsHeadOn = [] } = change
         const isMoving = (value: string) => joins.some((other) => other.id !== id && other.has(value))
         const held = new Map<string, number>()
-        yield* forEachYielding(recordsHeadOn.length > 0 && !ofTokens.has(id) ? change.remove : [], (value) => {
+        // A list without monitors records heads too.
+        const holdsParties = recordsHeadOn.length > 0 && usersOf(id).monitors.length > 0 && !ofTokens.has(id)
+        yield* forEachYielding(holdsParties ? change.remove : [], (value) => {
           const due = before.get(id)?.get(value) ?? now + HOLD_MS
           if (due <= now || !catalog.lists.get(id).has(value) || (recipients.has(id) && isMoving(value))) return
           held.set(value, due)

@@ -93,7 +93,7 @@ it.live("a monitor of a factory's tokens does not release a dropped token that w
   }),
 )
 
-it.live("sending a late payment for one former list of its recipient discards it for the other", () =>
+it.live("a late payment is set aside only for the last list of its recipient, and credited once", () =>
   Effect.gen(function* () {
     const { start, pay } = yield* makeExchange()
     const server = yield* start()
@@ -101,11 +101,9 @@ it.live("sending a late payment for one former list of its recipient discards it
     yield* server.add("company", BOB)
     yield* server.remove("company", BOB)
     pay(BOB, 100)
-    yield* server.settled
-    const [letter] = yield* untilLetters(server, 2)
-    yield* server.deadLetters.replay(letter!.id)
-    assert.deepStrictEqual(yield* server.settled, { [letter!.monitor]: 100 })
-    assert.deepStrictEqual(yield* server.letters, [])
+    assert.deepStrictEqual(yield* server.settled, { setAside: ["company 100 former_recipient"] })
+    yield* server.send(100, "company")
+    assert.deepStrictEqual(yield* server.settled, { company: 100 })
   }),
 )
 
