@@ -5,7 +5,6 @@ import type { Catalog } from "../definitions/catalog/catalog.ts"
 import { pluginOfNetwork } from "../definitions/catalog/network-plugin.ts"
 import { compileMonitor } from "../definitions/compile/monitor.ts"
 import { keptRevision } from "../definitions/compile/respelling.ts"
-import { NotFound } from "../definitions/error.ts"
 import { decodeDefinition } from "../definitions/input/decode-definition.ts"
 import { MonitorLists } from "../flow/lists/monitor-lists.ts"
 import type { ActiveMonitor } from "../flow/pipeline/interest-versions.ts"
@@ -33,12 +32,6 @@ export class Chains extends Context.Service<
 export interface Scannable extends ActiveMonitor {
   readonly network: string
 }
-
-export const notStored = (monitor: string) =>
-  new NotFound({
-    resource: `monitor "${monitor}"`,
-    advice: "a Stream does not store it, so list it in `resources.monitors`, or call `putMonitor` first",
-  })
 
 /** The error of a Stream that has blocks left to scan for a monitor which has got a gate, a list or the like meanwhile. */
 export const noLongerScannable = (monitor: string, from: number, to: number): MissingHistory => {

@@ -7,7 +7,8 @@ import { nextOf } from "../model/cursor.ts"
 import type { TypedMonitor } from "../plugin/typed-monitor.ts"
 import { Storage } from "../storage/storage.ts"
 import { namesOf, ofOtherMonitors, type Revisions, revisionsIn, warningOfEdits } from "../history/feed/monitor-mark.ts"
-import { Chains, noLongerScannable, notStored, ownMonitor, type Scannable, storedMonitor } from "./monitors.ts"
+import { Chains, noLongerScannable, ownMonitor, type Scannable, storedMonitor } from "./monitors.ts"
+import { notStored } from "./not-stored.ts"
 import { type Place, type Position, readPosition, type Saved } from "./position.ts"
 
 export interface FollowRequest {

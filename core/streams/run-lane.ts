@@ -10,7 +10,8 @@ import type { Announcements } from "../history/feed/hub.ts"
 import { makeFromFeed } from "./from-feed.ts"
 import { makeFromNode } from "./from-node.ts"
 import type { Lane, Snapshot } from "./lane.ts"
-import { Chains, notStored } from "./monitors.ts"
+import { Chains } from "./monitors.ts"
+import { notStored } from "./not-stored.ts"
 
 /** How often a lane looks at its network without any news, since a blocked sink holds the checkpoint back. */
 const POLL = "1 second"

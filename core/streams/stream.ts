@@ -11,7 +11,7 @@ import type { TypedMonitor } from "../plugin/typed-monitor.ts"
 import type { FeedEvent, FeedEventOf } from "./event.ts"
 import { itemsOf } from "./items.ts"
 import type { FollowRequest } from "./plan.ts"
-import { notStored } from "./monitors.ts"
+import { notStored } from "./not-stored.ts"
 import type {
   FeedItem,
   FeedListener,

@@ -242,6 +242,7 @@ describe("blockwatcher status", () => {
         alertCount: 1,
         unconfirmed: [],
         unconfirmedError: null,
+        streamScans: [],
         unacknowledged: { hasMore: false, groups: [{ monitor: "large", count: 1, hasMore: false, newest }] },
         enabledMonitors: 1,
         hints: json.hints,

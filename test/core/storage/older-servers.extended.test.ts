@@ -16,14 +16,13 @@ const NEW_DATABASE = {
   SQLite: Effect.map(newPath, (path) => ({
     ...onSqlite(path),
     // Node's own SQLite would release the locks that the server's driver holds in this process.
-    makeOld: Effect.scoped(
-      Effect.map(useFile(path), ({ native }) => void native.exec(downgradeToUnconfirmed("sqlite").join(";"))),
-    ),
+    execute: (statements: string) =>
+      Effect.scoped(Effect.map(useFile(path), ({ native }) => void native.exec(statements))),
   })),
   PostgreSQL: Effect.gen(function* () {
     const [server, url] = [yield* sharedPostgres, yield* newDatabase]
-    const makeOld = Effect.promise(() => server.execute(nameIn(url), downgradeToUnconfirmed("postgres").join(";")))
-    return { ...onPostgres(url), makeOld }
+    const execute = (statements: string) => Effect.promise(() => server.execute(nameIn(url), statements))
+    return { ...onPostgres(url), execute }
   }),
 }
 
@@ -33,7 +32,8 @@ const newOldDatabase = Effect.fnUntraced(function* (name: (typeof DATABASES)[num
   const open = Effect.map(Layer.build(Layer.fresh(database.storage)), Context.get(Storage))
   return {
     open,
-    makeOld: database.makeOld,
+    execute: database.execute,
+    makeOld: database.execute(downgradeToUnconfirmed(name === "SQLite" ? "sqlite" : "postgres").join(";")),
     start: Effect.scoped(open),
     format: Effect.map(backUp(database), (file) => sql(file, "SELECT max(name) AS last FROM mikro_orm_migrations")[0]!),
   }
@@ -42,17 +42,20 @@ const newOldDatabase = Effect.fnUntraced(function* (name: (typeof DATABASES)[num
 describeEachDatabase("an upgrade of %s", (name) => {
   it.live("is refused while an older server runs a network, and begins once that has stopped", () =>
     Effect.gen(function* () {
-      const { open, makeOld, start, format } = yield* newOldDatabase(name)
+      const { open, makeOld, execute, start, format } = yield* newOldDatabase(name)
       yield* Effect.gen(function* () {
         const older = yield* open
         const owner = yield* older.claim("net", lease(ELSEWHERE, { ms: 600_000 }))
         yield* makeOld
+        // Today's code plays the older server, and reads this column with its lease.
+        yield* execute("alter table pipelines add column confirmed_head bigint")
         yield* Effect.addFinalizer(() => Effect.orDie(older.release(owner)))
         yield* Effect.forkScoped(Effect.forever(Effect.delay(older.renew(owner, 600_000), 100)))
         const { message } = yield* Effect.flip(start)
         assert.match(message, /older release.*process 4242 on old-host runs the network "net".*Stop every server/)
         assert.deepStrictEqual(yield* format, { last: "0028-unconfirmed" })
       }).pipe(Effect.scoped)
+      yield* execute("alter table pipelines drop column confirmed_head")
       yield* start
       assert.notDeepEqual(yield* format, { last: "0028-unconfirmed" })
     }),
