@@ -33,7 +33,7 @@ export interface FeedBatch<M> {
   readonly previous: string | null
   /** Save it with the rows, and pass it as `after` at the next start. */
   readonly position: string
-  /** Whether the table is current on every network once it has this batch. It is false while history is read. */
+  /** Whether the table has all confirmed blocks of every network once it has this batch. It is false while history is read. */
   readonly live: boolean
 }
 

@@ -112,7 +112,7 @@ const makeLook = Effect.fnUntraced(function* (plan: Plan, lanes: ReadonlyMap<str
       return stored === undefined || (stored.matchRevision === matchRevision && stored.definition.enabled) ? [] : id
     })
     if (!others?.length) return null
-    const detail = `keeps its own definition of ${namesOf(others)}, and reads every block from the node, because another release or an operator has changed or disabled the stored one`
+    const detail = `keeps its own definition of ${namesOf(others)}, and reads new blocks from the node, because another release or an operator has changed or disabled the stored one. If this release should hold, restart it`
     return { cause: "stream_outdated", detail }
   }
 
