@@ -36,6 +36,7 @@ export const absenceFields = (opened: RecordType): RecordType => ({
 /** Integers of up to this many bits are numbers, as in viem. */
 const MAX_NUMBER_BITS = 48
 
+/** Whether a program gets an integer of this width as a number, and not as a bigint. */
 export const isSmallInteger = (width: Width | undefined): boolean => (width?.bits ?? Infinity) <= MAX_NUMBER_BITS
 
 const Digits = Schema.String.check(Schema.isPattern(/^-?\d+$/, { expected: "an integer" }))

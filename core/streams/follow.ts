@@ -1,7 +1,6 @@
 /* Runs a lane for each network of a Stream, and gives their steps one position. */
-import { Clock, Context, Effect, FiberMap, Latch, Predicate, Queue, Schedule, Scope, Stream } from "effect"
+import { Context, Effect, FiberMap, Latch, Predicate, Queue, Scope, Stream } from "effect"
 import type { DefinitionInvalid } from "../actions/error.ts"
-import { formatCount } from "../base/format.ts"
 import { type InvalidPosition, type NotFound, StalePosition } from "../definitions/error.ts"
 import { type Cursor, endOf, nextOf, startOf } from "../model/cursor.ts"
 import type { StorageError } from "../storage/error.ts"
@@ -9,12 +8,13 @@ import { Storage } from "../storage/storage.ts"
 import type { SharedFeed } from "../history/feed/feed-reader.ts"
 import type { Announcements } from "../history/feed/hub.ts"
 import type { MissingHistory } from "../history/feed/missing-history.ts"
-import { namesOf } from "../history/feed/monitor-mark.ts"
+import { keepPresence } from "../history/feed/presence.ts"
 import { Lane, type Step } from "./lane.ts"
 import { Chains } from "./monitors.ts"
 import { type FollowRequest, type Plan, planOf } from "./plan.ts"
 import { type Place, type Position, writePosition } from "./position.ts"
-import { keepPresence, makeStreamTrouble, type Presence } from "../history/feed/presence.ts"
+import { makeRanking, untilNewest } from "./releases.ts"
+import { makeReport } from "./report.ts"
 import { hasStarted, runLane } from "./run-lane.ts"
 import { makeTyping } from "./typed-match.ts"
 
@@ -40,10 +40,6 @@ type AnyStep = Omit<Step, "before" | "after"> & Pick<Followed, "before" | "after
 
 /** The cursor before every block. */
 const EVERYTHING: Cursor = endOf(-1)
-
-/** How long a node may fail before that is a fault, and how often a scan logs its progress, in ms. */
-const STALL_MS = 3000
-const LOG_EVERY_MS = 10_000
 
 /** A position with another place in one network. A null place removes the network. */
 const withPlace = (base: Position, network: string, place: Place | null): Position => {
@@ -81,74 +77,7 @@ const firstPlace = Effect.fnUntraced(function* (
   }
 })
 
-/** What `status` and the log say of a Stream's lanes. */
-const makeLook = Effect.fnUntraced(function* (plan: Plan, lanes: ReadonlyMap<string, Lane>) {
-  const { catalog } = yield* Chains
-  const logged = new Map<string, number>()
-
-  const logProgress = Effect.fnUntraced(function* ({ network, place, scansTo }: Lane, now: number) {
-    const stream = `the Stream of ${namesOf(plan.revisions.keys())}`
-    if (scansTo === null) {
-      if (logged.delete(network)) yield* Effect.logInfo(`${stream} has caught up with network ${network}`)
-    } else if (now - (logged.get(network) ?? -Infinity) >= LOG_EVERY_MS) {
-      logged.set(network, now)
-      const left = formatCount(scansTo - place.at.primary)
-      yield* Effect.logInfo(
-        `${stream} reads network ${network} from the node: block ${place.at.primary} of ${scansTo}, ${left} to go`,
-      )
-    }
-  })
-
-  const troubleOf = (now: number): Presence["trouble"] => {
-    for (const { network, stall, place } of lanes.values()) {
-      if (stall === null || now - stall.since < STALL_MS) continue
-      return {
-        cause: "stream_stalled",
-        detail: `waits at block ${nextOf(place.at)} of network ${network}: ${stall.reason}`,
-      }
-    }
-    const others = plan.own?.flatMap(({ compiled: { id, matchRevision } }) => {
-      const stored = catalog.monitors.get(id)?.stored
-      return stored === undefined || (stored.matchRevision === matchRevision && stored.definition.enabled) ? [] : id
-    })
-    if (!others?.length) return null
-    const detail = `keeps its own definition of ${namesOf(others)}, and reads new blocks from the node, because another release or an operator has changed or disabled the stored one. If this release should hold, restart it`
-    return { cause: "stream_outdated", detail }
-  }
-
-  return Effect.gen(function* () {
-    const now = yield* Clock.currentTimeMillis
-    for (const lane of lanes.values()) yield* logProgress(lane, now)
-    const networks = Array.from(plan.from.keys(), (network) => {
-      const { scansTo = null, place } = lanes.get(network) ?? {}
-      return { network, ...(scansTo !== null && { scanned: place!.at.primary, scansTo }) }
-    })
-    return { networks, trouble: troubleOf(now) } satisfies Presence
-  })
-})
-
-/**
- * Waits while a newer release has a Stream open on the same table. Otherwise the two would undo each other's work for as long
- * as both run. Failing would not help, because a restart would make this release the newer one.
- */
-const untilNewest = Effect.fnUntraced(function* ({ revisions, definitions, position }: Plan, since: number) {
-  const storage = yield* Storage
-  const setTrouble = yield* makeStreamTrouble([...revisions.keys()])
-  const isSuperseded = Effect.gen(function* () {
-    const isNewer = (yield* storage.openStreams(yield* Clock.currentTimeMillis)).some(
-      (other) =>
-        other.lineage === position.lineage &&
-        other.definitions !== definitions &&
-        (other.since > since || (other.since === since && other.definitions! > definitions)),
-    )
-    const detail =
-      "waits, because a process that started later keeps the same table with other monitors. It goes on when that one stops, or a minute after it crashes"
-    yield* setTrouble(isNewer ? { cause: "stream_outdated", detail } : null)
-    return isNewer
-  })
-  yield* Effect.repeat(isSuperseded, { while: (waits) => waits, schedule: Schedule.spaced("1 second") })
-}, Effect.scoped)
-
+/** Returns the function that starts the lanes of this runtime's Streams. */
 export const makeFollow = Effect.fnUntraced(function* (
   shared: SharedFeed,
   announcements: Announcements,
@@ -158,9 +87,7 @@ export const makeFollow = Effect.fnUntraced(function* (
   const chains = yield* Chains
   // Faults and logs belong to the runtime, wherever the Stream runs.
   const context = Context.omit(Scope.Scope)(yield* Effect.context<Storage | Chains>())
-  const startedAt = yield* Clock.currentTimeMillis
-  /** The definitions that Streams of this runtime have had, in the order of their first use. */
-  const used = new Map<string, number>()
+  const rankOf = yield* makeRanking
 
   /** Fails if a deleted network held items of these monitors that a lane had not read. */
   const requireNothingVanished = Effect.fnUntraced(function* ({ network, place, options }: Lane, oldest: () => string) {
@@ -197,10 +124,10 @@ export const makeFollow = Effect.fnUntraced(function* (
     }
 
     const run = Effect.fnUntraced(function* (emit: (step: AnyStep) => Effect.Effect<unknown>) {
-      const since = startedAt + used.getOrInsert(plan.definitions, used.size)
+      const since = rankOf(plan)
       if (plan.change !== null && plan.own !== null) yield* untilNewest(plan, since)
       const identity = { lineage: plan.position.lineage, definitions: plan.definitions, since }
-      yield* keepPresence(ids, identity, yield* makeLook(plan, lanes))
+      yield* keepPresence(ids, identity, yield* makeReport(plan, lanes))
       yield* shared.log.subscribed
 
       // A rebuild empties nothing before every network has shown that it can be read.
@@ -213,12 +140,12 @@ export const makeFollow = Effect.fnUntraced(function* (
 
       const fibers = yield* FiberMap.make<string, void, FollowError>()
       const start = (network: string): Effect.Effect<void> =>
-        FiberMap.run(fibers, network, follow(network), { onlyIfMissing: true }).pipe(
+        FiberMap.run(fibers, network, followNetwork(network), { onlyIfMissing: true }).pipe(
           Effect.asVoid,
           Effect.provideContext(context),
         )
 
-      const follow = Effect.fnUntraced(function* (network: string) {
+      const followNetwork = Effect.fnUntraced(function* (network: string) {
         const kept = plan.position.places.get(network)
         // A stored monitor has moved here, so the feed has all that it has matched.
         const hasMoved = plan.own === null && kept === undefined && (plan.change !== null || !plan.from.has(network))
@@ -226,6 +153,7 @@ export const makeFollow = Effect.fnUntraced(function* (
         const revisions = isTable ? [] : [...new Set(plan.revisions.values())].filter(Predicate.isString)
         const place = kept ?? (yield* firstPlace(network, { from, revisions }, announcements))
         const own = plan.own?.filter((monitor) => monitor.network === network) ?? null
+        // The reader may hold matches that its position does not describe, so its first step undoes everything.
         const startsClean = kept === undefined && own !== null && (isTable || after !== null)
         const options = {
           network,

@@ -12,19 +12,18 @@ import { interestOf } from "../flow/pipeline/interest-versions.ts"
 import { emptyReport, failureText, matchEvents, type MatchReport } from "../flow/pipeline/matcher.ts"
 import { compareCursors, type Cursor, endOf, isAfter, minCursor, nextOf, startOf } from "../model/cursor.ts"
 import { contains, type PrimaryRange } from "../model/ranges.ts"
-import { SourceUnavailable } from "../plugin/contract/error.ts"
 import type { Anchor, Source, SourceBatch } from "../plugin/contract/source.ts"
 import { eventAnchorsOf, scanOnFork } from "../runtime/network/past-blocks/read.ts"
 import type { StorageError } from "../storage/error.ts"
 import type { LateMatch } from "../storage/operations/streams.ts"
 import { Storage } from "../storage/storage.ts"
-import { unobserved } from "../history/backtest/run.ts"
 import { scanAll } from "../history/backtest/scan.ts"
 import { MissingHistory } from "../history/feed/missing-history.ts"
 import { awaitSlice } from "../history/feed/time-slices.ts"
 import { matchView } from "../history/feed/view.ts"
 import { addsToScan, revisionsOf, runsMonitors, skippedRanges } from "./coverage.ts"
 import type { Found, Lane, Snapshot } from "./lane.ts"
+import type { LaneSource } from "./lane-source.ts"
 import { Chains, noLongerScannable, type Scannable, storedMonitor } from "./monitors.ts"
 
 /** The events of a step, beyond which it ends with their block. */
@@ -48,58 +47,14 @@ const endOfPiece = ({ events }: SourceBatch, begin: number): number => {
   return end
 }
 
-export const makeFromNode = Effect.fnUntraced(function* (lane: Lane) {
+/** Returns the function that takes a lane's next step on the node. */
+export const makeFromNode = Effect.fnUntraced(function* (
+  lane: Lane,
+  { currentSource, withSource, noteStall }: LaneSource,
+) {
   const storage = yield* Storage
   const chains = yield* Chains
   const { network, options } = lane
-
-  const currentSource = Effect.suspend(() => {
-    const definition = chains.catalog.networks.get(network)?.definition
-    if (definition === undefined) return Effect.fail(new SourceUnavailable({ reason: "its network does not exist" }))
-    return Effect.mapError(
-      chains.sourceOf(definition),
-      (cause) => new SourceUnavailable({ reason: cause.reason, cause }),
-    )
-  })
-
-  const withSource = <A, E, R>(use: (source: Source<unknown>) => Effect.Effect<A, E, R>) =>
-    Effect.flatMap(currentSource, use).pipe(Effect.scoped, unobserved)
-
-  const noteStall = (reason: string | null) =>
-    Effect.map(Clock.currentTimeMillis, (now) => {
-      lane.stall = reason === null ? null : { reason, since: lane.stall?.since ?? now }
-    })
-
-  /** Whether a block is on the network's fork. The network's own hash of it saves a request. */
-  const stands = Effect.fnUntraced(function* ({ primary, hash }: Anchor) {
-    const [stored] = yield* storage.anchors(network, primary, 1)
-    if (stored?.primary === primary) return stored.hash === hash
-    const block = yield* withSource((source) => source.blockAt?.(primary) ?? Effect.succeed({ hash }))
-    return block.hash === hash
-  })
-
-  /** Compares the scanned blocks with the network's fork, and takes back those that a reorg has replaced. */
-  const checkFork = Effect.fnUntraced(function* ({ committed, hash }: Snapshot) {
-    const { scanAnchor } = lane.place
-    if (scanAnchor === null || scanAnchor.primary > committed.primary) return
-    if (hash === null ? yield* stands(scanAnchor) : hash === scanAnchor.hash) {
-      if (scanAnchor.primary >= lane.finalBefore(committed.primary).primary) return
-      lane.place = { ...lane.place, scanAnchor: null }
-      lane.scanAnchors = []
-      return
-    }
-    const known = lane.scanAnchors
-    let [low, high] = [0, known.length]
-    while (low < high) {
-      const middle = (low + high) >>> 1
-      if (yield* stands(known[middle]!)) low = middle + 1
-      else high = middle
-    }
-    const standing = known[low - 1] ?? null
-    const final = lane.finalBefore(scanAnchor.primary)
-    lane.scanAfter(standing !== null && standing.primary > final.primary ? endOf(standing.primary) : final, standing)
-    lane.forgetHead()
-  })
 
   const wantedAmong = (all: ReadonlyArray<LateMatch>, snapshot: Snapshot) => {
     const revisions = revisionsOf(lane, snapshot)
@@ -116,12 +71,13 @@ export const makeFromNode = Effect.fnUntraced(function* (lane: Lane) {
     const compiled = new Map(monitors.map((one) => [one.compiled.id, one.compiled]))
     // The network has a fault for each of these, and a recheck brings their matches late.
     const excused = lane.trustsFeed ? skippedRanges(lane, snapshot) : []
-    const lacking = (blocks: PrimaryRange, reason: string, monitor = monitors[0]!.compiled.id) =>
+    const failUnlessExcused = (blocks: PrimaryRange, reason: string, monitor = monitors[0]!.compiled.id) =>
       excused.some((range) => contains(range, blocks))
         ? Effect.void
         : Effect.fail(new MissingHistory({ monitor, from: blocks.from, to: blocks.to, reason }))
     let sentAt = yield* Clock.currentTimeMillis
 
+    /** The matches among some events, up to a cursor. Fails if it cannot tell whether an event is one. */
     const matchesOf = Effect.fnUntraced(function* (events: SourceBatch["events"], upTo: Cursor) {
       const hits: Array<Found> = []
       const report: MatchReport = {
@@ -136,7 +92,7 @@ export const makeFromNode = Effect.fnUntraced(function* (lane: Lane) {
       if (!lane.trustsFeed) {
         for (const failure of report.failures) {
           const { primary } = failure.cursor
-          yield* lacking(
+          yield* failUnlessExcused(
             { from: primary, to: primary },
             `its predicate fails: ${failureText(failure)}`,
             failure.monitor,
@@ -144,7 +100,7 @@ export const makeFromNode = Effect.fnUntraced(function* (lane: Lane) {
         }
         for (const { primary, reason, monitors: lost } of report.undecodable)
           if (lost.length > 0)
-            yield* lacking({ from: primary, to: primary }, `an event does not decode: ${reason}`, lost[0]!.id)
+            yield* failUnlessExcused({ from: primary, to: primary }, `an event does not decode: ${reason}`, lost[0]!.id)
       }
       const isInRange = ({ cursor }: Pick<Found, "cursor">) => isAfter(cursor, at) && !isAfter(cursor, upTo)
       const found = hits.filter(isInRange)
@@ -160,7 +116,8 @@ export const makeFromNode = Effect.fnUntraced(function* (lane: Lane) {
 
     const onBatch = Effect.fnUntraced(function* (batch: SourceBatch) {
       lane.stall = null
-      for (const { interest, reason, ...blocks } of batch.skipped ?? []) yield* lacking(blocks, reason, interest)
+      for (const { interest, reason, ...blocks } of batch.skipped ?? [])
+        yield* failUnlessExcused(blocks, reason, interest)
       if (fork !== null) {
         const anchors = [...batch.resume, ...eventAnchorsOf(batch)].toSorted((a, b) => a.primary - b.primary)
         for (const anchor of anchors)
@@ -189,6 +146,7 @@ export const makeFromNode = Effect.fnUntraced(function* (lane: Lane) {
 
     yield* withSource(
       Effect.fnUntraced(function* (source) {
+        // `scanAll` passes a `Conflict` on, although the type of a source's scan does not include it.
         const onFork: Source<unknown>["scan"] = (request) =>
           Stream.catchTag(scanOnFork(source, fork ?? [], request), "OtherFork", ({ primary }) =>
             Stream.fail(otherFork(primary) as never),
@@ -214,7 +172,7 @@ export const makeFromNode = Effect.fnUntraced(function* (lane: Lane) {
               onBatch,
               onRetry,
               onReorg: otherFork,
-              onUnreadable: (from, last, reason) => lacking({ from, to: last }, reason),
+              onUnreadable: (from, last, reason) => failUnlessExcused({ from, to: last }, reason),
             },
           ),
         )
@@ -227,7 +185,7 @@ export const makeFromNode = Effect.fnUntraced(function* (lane: Lane) {
       }),
     ).pipe(
       Effect.catchTag("SourceRefused", ({ reason }) =>
-        lacking({ from: nextOf(lane.place.at), to: to.primary }, reason),
+        failUnlessExcused({ from: nextOf(lane.place.at), to: to.primary }, reason),
       ),
     )
     lane.place = { ...lane.place, at: to, scanned: to }
@@ -242,13 +200,17 @@ export const makeFromNode = Effect.fnUntraced(function* (lane: Lane) {
     const late = wantedAmong(all, snapshot).filter(
       (match) => !isAfter(match.cursor, at) && addsToScan(lane, { ...match, isRechecked: !match.isBackfilled }),
     )
-    if (late.length > 0 && options.isTable)
-      lane.scanAfter(
-        startOf(late.reduce((lowest, { cursor }) => Math.min(lowest, cursor.primary), Infinity)),
-        scanAnchor,
-      )
-    const place = { ...lane.place, feed: new Map([[network, all[STEP - 1]?.position ?? snapshot.feedPosition]]) }
-    if (late.length === 0 || options.isTable) return void (lane.place = place)
+    if (late.length > 0 && options.isTable) {
+      // A table gets no match out of order, so it undoes the blocks from the earliest one on.
+      const earliest = Math.min(...late.map(({ cursor }) => cursor.primary))
+      lane.scanAfter(startOf(earliest), scanAnchor)
+    }
+    const endOfPage = all.length === STEP ? all.at(-1)!.position : snapshot.feedPosition
+    const place = { ...lane.place, feed: new Map([[network, endOfPage]]) }
+    if (late.length === 0 || options.isTable) {
+      lane.place = place
+      return
+    }
     const items = late.map((one): Found => {
       const match = matchView(one)
       return {
@@ -305,10 +267,5 @@ export const makeFromNode = Effect.fnUntraced(function* (lane: Lane) {
     return joins
   })
 
-  /** The newest confirmed primary, or -1 if the source cannot tell. */
-  const askHead = withSource((source) =>
-    source.head === undefined ? Effect.succeed(-1) : Effect.map(source.head, ({ confirmed }) => confirmed),
-  )
-
-  return { checkFork, catchUp, askHead, noteStall }
+  return catchUp
 })

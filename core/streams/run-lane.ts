@@ -7,9 +7,11 @@ import type { NetworkSnapshot } from "../storage/operations/streams.ts"
 import { Storage } from "../storage/storage.ts"
 import type { SharedFeed } from "../history/feed/feed-reader.ts"
 import type { Announcements } from "../history/feed/hub.ts"
+import { checkFork } from "./check-fork.ts"
 import { makeFromFeed } from "./from-feed.ts"
 import { makeFromNode } from "./from-node.ts"
 import type { Lane, Snapshot } from "./lane.ts"
+import { makeLaneSource } from "./lane-source.ts"
 import { Chains } from "./monitors.ts"
 import { notStored } from "./not-stored.ts"
 
@@ -61,10 +63,11 @@ export const runLane = Effect.fnUntraced(function* (lane: Lane, run: LaneRun) {
   const { network, options } = lane
   const { log } = run.shared
   const feed = yield* makeFromFeed(lane, run.shared, run.announcements)
-  const node = yield* makeFromNode(lane)
+  const source = yield* makeLaneSource(lane)
+  const catchUp = yield* makeFromNode(lane, source)
   if (options.isTable) {
     const makeStepDue = Effect.sync(() => (lane.isStepDue = true))
-    yield* Effect.forkScoped(followHead(lane, node.askHead))
+    yield* Effect.forkScoped(followHead(lane, source.askHead))
     yield* Effect.forkScoped(Effect.forever(Effect.delay(makeStepDue, STEP_EVERY)))
   }
   let { leavesFeed } = run
@@ -86,17 +89,17 @@ export const runLane = Effect.fnUntraced(function* (lane: Lane, run: LaneRun) {
     if (lastCommitted !== null && isAfter(lastCommitted, snapshot.committed)) lane.forgetHead()
     lastCommitted = snapshot.committed
 
-    yield* node.checkFork(snapshot)
+    yield* checkFork(lane, source, snapshot)
     if (leavesFeed && !lane.place.isScanning) yield* feed.leave(snapshot)
     leavesFeed = false
     if (lane.place.isScanning) feed.reset()
-    const hasMore = yield* lane.place.isScanning ? node.catchUp(snapshot) : feed.deliver(unchecked!, snapshot)
+    const hasMore = yield* lane.place.isScanning ? catchUp(snapshot) : feed.deliver(unchecked!, snapshot)
     lane.stall = null
     return hasMore ? "more" : "wait"
   }).pipe(
     Effect.tapError(() => Effect.sync(feed.reset)),
     Effect.catchTag(["SourceUnavailable", "SourceRefused", "Conflict"], ({ reason }) =>
-      Effect.as(node.noteStall(reason), "retry" as const),
+      Effect.as(source.noteStall(reason), "retry" as const),
     ),
     // An outage of the database has a fault of its own.
     Effect.catchTag("StorageError", (error) =>

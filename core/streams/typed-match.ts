@@ -49,14 +49,17 @@ const LAZY_ID = {
   },
 }
 
-/** @param own the monitors that a lane scans with, if they are this program's, and so have exactly the declared types */
+/**
+ * Returns the functions that give one network's matches the types of their monitors.
+ * @param own the monitors that a lane scans with, if they are this program's, and so have exactly the declared types
+ */
 export const makeTyping = (
   monitors: ReadonlyArray<TypedMonitor>,
   network: string,
   own: ReadonlyArray<Scannable> | null,
 ) => {
   const readers = new Map(monitors.map((monitor) => [monitor.id, eventReader(matchesOf(monitor).schema)]))
-  const renderers = new Map(own?.map(({ compiled, renderTyped }) => [compiled.id, renderTyped!]))
+  const renderers = new Map(own?.map(({ compiled, renderTyped }) => [compiled.id, renderTyped]))
   const decode = (monitor: string, json: unknown) =>
     Result.getOrElse(readers.get(monitor)!(json), (reason) => new Misfit(reason))
 

@@ -18,7 +18,7 @@ export interface ActiveMonitor {
   /** An object that keeps this monitor's shape and expressions cached, so that other monitors can share them. */
   readonly sharing?: object
   /** Like `compiled.render`, but gives the event as a program gets it. */
-  readonly renderTyped?: (fields: Fields) => unknown
+  readonly renderTyped: (fields: Fields) => unknown
 }
 
 /**
@@ -26,7 +26,12 @@ export interface ActiveMonitor {
  * plugins can still compare and clone interests as data.
  */
 export const interestOf = (
-  { compiled, selector, mayMatch = () => true, mayHit = mayMatch }: ActiveMonitor,
+  {
+    compiled,
+    selector,
+    mayMatch = () => true,
+    mayHit = mayMatch,
+  }: Pick<ActiveMonitor, "compiled" | "selector" | "mayMatch" | "mayHit">,
   lists = compiled.lists?.views,
 ): Interest<unknown> =>
   Object.defineProperties(

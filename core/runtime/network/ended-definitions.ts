@@ -84,8 +84,8 @@ const readBlocks = Effect.fnUntraced(function* (running: RunningSource, ended: E
   const supervised = yield* SupervisedNetwork
   const entry = supervised.catalog.monitors.get(ended.definition.id)
   const current = entry?.stored.definition.network === supervised.network ? entry : undefined
-  const now = current === undefined ? [] : paymentLedgersOf(supervised, current)
-  const ledgers = now.length > 0 ? now : ended.ledgers
+  const currentLedgers = current === undefined ? [] : paymentLedgersOf(supervised, current)
+  const ledgers = currentLedgers.length > 0 ? currentLedgers : ended.ledgers
   const doubt: PaymentDoubt = {
     code: "no_longer_selected",
     isHit: false,
@@ -95,7 +95,7 @@ const readBlocks = Effect.fnUntraced(function* (running: RunningSource, ended: E
 
   // No definition has read the blocks of a disabled monitor. What it still selects is left to the backfill that its fault names.
   const stillSelected = new Set<string | undefined>()
-  if (!ended.definition.enabled && now.length > 0) {
+  if (!ended.definition.enabled && currentLedgers.length > 0) {
     const { definition, matchRevision: revision } = current!.stored
     yield* findPayments(running, { definition, revision }, range, (matches) =>
       Effect.sync(() => matches.forEach(({ payload }) => stillSelected.add(paymentIdOf(payload)))),
