@@ -1,5 +1,5 @@
 /* Runs a lane: each round reads a snapshot of its network, and takes one step in the feed or on the node. */
-import { Effect } from "effect"
+import { Effect, Result } from "effect"
 import { backoff } from "../base/backoff.ts"
 import { NotFound } from "../definitions/error.ts"
 import { type Cursor, isAfter } from "../model/cursor.ts"
@@ -11,7 +11,7 @@ import { checkFork } from "./check-fork.ts"
 import { makeFromFeed } from "./from-feed.ts"
 import { makeFromNode } from "./from-node.ts"
 import type { Lane, Snapshot } from "./lane.ts"
-import { makeLaneSource } from "./lane-source.ts"
+import { type LaneSource, makeLaneSource } from "./lane-source.ts"
 import { Chains } from "./monitors.ts"
 import { notStored } from "./not-stored.ts"
 
@@ -28,24 +28,33 @@ export const hasStarted = (snapshot: NetworkSnapshot | null): snapshot is Snapsh
   snapshot?.start != null && snapshot.committed !== null
 
 /** Keeps `lane.head` up to date. It uses the answer before the last, because the network may not have polled since. */
-const followHead = Effect.fnUntraced(function* (lane: Lane, ask: Effect.Effect<number, unknown>) {
-  for (let failures = 0, last: number | null = null; ;) {
-    const forgotten = lane.headChanged.next
-    const answer = yield* Effect.raceFirst(
-      Effect.orElseSucceed(ask, () => null),
-      Effect.as(forgotten, undefined),
-    )
-    if (answer === undefined) continue
-    lane.head = answer === null || lane.head === null ? answer : Math.min(last!, answer)
-    last = answer
-    failures = answer === null ? failures + 1 : 0
+const followHead = Effect.fnUntraced(function* (lane: Lane, { askHead }: LaneSource) {
+  let failures = 0
+  let last: number | null = null
+  while (true) {
+    // An answer that was asked for before a rollback may be of the abandoned fork.
+    const forgotten = Effect.as(lane.headChanged.next, null)
+    const result = yield* Effect.raceFirst(Effect.result(askHead), forgotten)
+    if (result === null) continue
+
+    if (Result.isSuccess(result)) {
+      lane.head = lane.head === null ? result.success : Math.min(last!, result.success)
+      last = result.success
+      failures = 0
+    } else {
+      lane.head = null
+      if (++failures === 1) {
+        const problem = `no node of network ${lane.network} tells its head: ${result.failure.reason}`
+        yield* Effect.logWarning(`a table is not live for now, because ${problem}. It is asked again`)
+      }
+    }
     lane.headChanged.notify()
-    yield* Effect.timeoutOption(
-      lane.headChanged.next,
-      answer === null ? backoff(250, 10_000, failures) : ASK_HEAD_EVERY,
-    )
+    yield* Effect.timeoutOption(lane.headChanged.next, failures > 0 ? backoff(250, 10_000, failures) : ASK_HEAD_EVERY)
   }
 })
+
+const makeStepsDue = (lane: Lane) =>
+  Effect.sync(() => (lane.isStepDue = true)).pipe(Effect.delay(STEP_EVERY), Effect.forever)
 
 export interface LaneRun {
   readonly shared: SharedFeed
@@ -65,11 +74,6 @@ export const runLane = Effect.fnUntraced(function* (lane: Lane, run: LaneRun) {
   const feed = yield* makeFromFeed(lane, run.shared, run.announcements)
   const source = yield* makeLaneSource(lane)
   const catchUp = yield* makeFromNode(lane, source)
-  if (options.isTable) {
-    const makeStepDue = Effect.sync(() => (lane.isStepDue = true))
-    yield* Effect.forkScoped(followHead(lane, source.askHead))
-    yield* Effect.forkScoped(Effect.forever(Effect.delay(makeStepDue, STEP_EVERY)))
-  }
   let { leavesFeed } = run
   let lastCommitted: Cursor | null = null
 
@@ -115,11 +119,16 @@ export const runLane = Effect.fnUntraced(function* (lane: Lane, run: LaneRun) {
       yield* Effect.raceFirst(log.changed.next, lane.headChanged.next)
   }, Effect.timeoutOption(POLL))
 
-  while (true) {
-    const before = stateNow()
-    const next = yield* round
-    if (next === "end") return
-    if (next === "retry") lane.isCurrent = false
-    yield* next === "more" ? Effect.yieldNow : untilChanged(before)
-  }
+  const rounds = Effect.gen(function* () {
+    while (true) {
+      const before = stateNow()
+      const next = yield* round
+      if (next === "end") return
+      if (next === "retry") lane.isCurrent = false
+      yield* next === "more" ? Effect.yieldNow : untilChanged(before)
+    }
+  })
+
+  // In a race, a defect in one of a table's timers fails the Stream. In a fork, the table would just never be live again.
+  yield* options.isTable ? Effect.raceAllFirst([followHead(lane, source), makeStepsDue(lane), rounds]) : rounds
 }, Effect.scoped)
