@@ -5,12 +5,14 @@ import type { SkippedRange } from "../storage/stored.ts"
 import type { Lane, Snapshot } from "./lane.ts"
 
 /** The stored monitors that a lane reads, each with whether it is the one that the lane wants. */
-const monitorsOf = ({ network, options: { own } }: Lane, { monitors }: Snapshot) =>
-  monitors.flatMap((stored) => {
-    if (own === null) return stored.network === network ? { ...stored, isWanted: true } : []
-    const wanted = own.find(({ compiled }) => compiled.id === stored.id)
-    return wanted === undefined ? [] : { ...stored, isWanted: wanted.compiled.matchRevision === stored.matchRevision }
-  })
+const monitorsOf = ({ network, options: { own } }: Lane, { monitors }: Snapshot) => {
+  if (own === null)
+    return monitors.flatMap((stored) => (stored.network === network ? { ...stored, isWanted: true } : []))
+  const wanted = new Map(own.map(({ compiled }) => [compiled.id, compiled.matchRevision]))
+  return monitors.flatMap((stored) =>
+    wanted.has(stored.id) ? { ...stored, isWanted: wanted.get(stored.id) === stored.matchRevision } : [],
+  )
+}
 
 /** The revision of each monitor whose items a lane takes from the feed, by its id. */
 export const revisionsOf = (lane: Lane, snapshot: Snapshot): ReadonlyMap<string, string> => {

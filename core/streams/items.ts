@@ -27,15 +27,15 @@ class Remembered {
   note(item: Item): void {
     if (item.type === "retracted") this.#matches.delete(item.id)
     else this.#matches.set(item.id, item)
-    if (this.#matches.size <= MAX_REMEMBERED) return
-    const [oldest] = this.#matches.values()
-    this.#matches.delete(oldest!.id)
-    if (isAfter(oldest!.cursor, this.#after)) this.#after = oldest!.cursor
   }
 
-  clear(): void {
-    this.#after = this.#matches.values().reduce((last, { cursor }) => maxCursor(last, cursor), this.#after)
-    this.#matches.clear()
+  /** Forgets all but the newest matches. Call it once for many, because a new iterator steps over all deleted entries. */
+  keepNewest(count: number): void {
+    for (const { id, cursor } of this.#matches.values()) {
+      if (this.#matches.size <= count) return
+      this.#matches.delete(id)
+      this.#after = maxCursor(this.#after, cursor)
+    }
   }
 
   /** Forgets the matches after a cursor, and returns them. Null if the reader may hold others there. */
@@ -53,6 +53,7 @@ const placeAfter = (end: Place, { cursor }: Found, next: Found): Place => {
   return { ...end, at, scanned: at }
 }
 
+/** The items of a Stream that began with the saved position `after`. */
 export const itemsOf = (
   steps: Stream.Stream<Followed, FollowError>,
   after: string | null,
@@ -111,7 +112,7 @@ export const itemsOf = (
       items.push(item)
     }
     // The feed retracts what a reorg drops, unless that was scanned.
-    if (end?.scanAnchor == null) memory?.clear()
+    memory?.keepNewest(end?.scanAnchor == null ? 0 : MAX_REMEMBERED)
     lastPosition = items.at(-1)?.position ?? lastPosition
     return Stream.fromArray(items)
   }

@@ -81,7 +81,8 @@ export const runLane = Effect.fnUntraced(function* (lane: Lane, run: LaneRun) {
   const round = Effect.gen(function* () {
     const unchecked = lane.place.isScanning || leavesFeed ? null : yield* feed.read
     const snapshot = yield* storage.networkSnapshot(network, options.ids, lane.place.scanAnchor?.primary ?? -1)
-    const missing = snapshot && options.ids.find((id) => !snapshot.monitors.some((one) => one.id === id))
+    const storedIds = new Set(snapshot?.monitors.map(({ id }) => id))
+    const missing = snapshot && options.ids.find((id) => !storedIds.has(id))
     if (missing) return yield* notStored(missing)
     for (const monitor of snapshot?.monitors ?? []) yield* run.onNetwork(monitor.network)
     if (!hasStarted(snapshot)) {
