@@ -19,7 +19,7 @@ import { collectFields, collectSubfields, type ExecutionContext, getFieldDef } f
 import { mergeDefinition } from "../../core/definitions/input/merge.ts"
 import { MAX_PAGE_SIZE } from "../../core/history/feed/page-size.ts"
 import { jsonSize } from "../../core/model/json-size.ts"
-import { Budget } from "./budget.ts"
+import { Budget, MAX_RESULT_BYTES } from "./budget.ts"
 import type { GraphqlContext } from "./builder.ts"
 import { defined, MAX_LIST_PAGE, MAX_PAGE } from "./input.ts"
 import type { ViewKind } from "./views.ts"
@@ -172,5 +172,6 @@ export const checkCost = async (execution: ExecutionContext): Promise<void> => {
   }
 
   await addSelection(root, collectFields(schema, fragments, variableValues, root, operation.selectionSet), [null], {})
+  context.estimatedBytes = MAX_RESULT_BYTES - budget.left
   if (operation.operation === OperationTypeNode.MUTATION) context.views.forget()
 }

@@ -60,6 +60,9 @@ export class PacedItems<A> implements AsyncIterableIterator<A> {
 
   #untilChunk(): Promise<void> | void {
     if (this.#isEnded) return
+    // A subscriber that waits for new items would otherwise keep its last page.
+    this.#chunk = []
+    this.#next = 0
     return new Promise((resolve) => {
       this.#onPulled = resolve
       this.#pull(Effect.void)

@@ -64,13 +64,18 @@ export const makeHandlers = Effect.fnUntraced(function* (
     const stopWatching = onRevoked(() => {
       if (!request.complete || isEventStream(response)) response.destroy()
     })
-    response.once("close", stopWatching)
+    const ended = yield* Latch.make()
+    response.once("close", () => {
+      stopWatching()
+      ended.openUnsafe()
+    })
     const mayBeLarge = isUpload(request.headers, caller)
     const refusal = refuseParsedBody(request, mayBeLarge ? MAX_UPLOAD_BYTES : MAX_MESSAGE_BYTES)
     if (refusal !== null) return sendRefusal(response, refusal)
     shieldChunkedBody(request)
     const handle = mayBeLarge ? uploads : yoga
-    return void (yield* Effect.promise(async () => handle(request, response, { caller, confirm, countSubscription })))
+    const recipient = { ended: ended.await, disconnect: () => void response.destroy() }
+    yield* Effect.promise(async () => handle(request, response, { caller, confirm, countSubscription, recipient }))
   })
 
   const graphql = Effect.fnUntraced(function* (request: IncomingMessage, response: ServerResponse) {

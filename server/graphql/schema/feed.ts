@@ -106,14 +106,18 @@ const tooMany = () =>
     extensions: { code: "UNAVAILABLE" },
   })
 
-/** Counts a stream among the subscriptions of a public token while it runs, and fails it if those are too many. */
+/** Counts a public token's stream while it runs, and fails it if the token or the server has too many. */
 const withinLimit = <A, E>(
-  { caller, countSubscription }: GraphqlContext,
+  context: GraphqlContext,
   stream: Stream.Stream<A, E>,
 ): Stream.Stream<A, E | GraphQLError> => {
-  if (hasScope(caller, "read")) return stream
-  const admit = Effect.filterOrFail(countSubscription, (count) => count <= MAX_SUBSCRIPTIONS, tooMany)
-  return Stream.unwrap(Effect.as(admit, stream))
+  if (hasScope(context.caller, "read")) return stream
+  return context.countSubscription.pipe(
+    Effect.filterOrFail((count) => count <= MAX_SUBSCRIPTIONS, tooMany),
+    Effect.andThen(context.capacity.hold(context)),
+    Effect.as(stream),
+    Stream.unwrap,
+  )
 }
 
 /**
