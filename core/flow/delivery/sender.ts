@@ -86,6 +86,8 @@ export interface Sender extends Pick<SinkCalls, "refresh" | "reset"> {
   readonly resender: Pick<Resender, "refresh" | "run" | "holdBackDuring">
   /** Notified when a dead letter with `autoReplay` is stored. */
   readonly autoReplayStored: Signal
+  /** How many attempts of `send` have succeeded. */
+  readonly successes: () => number
   /** Counts the deliveries of the worker and the automatic replays together. Each pipeline gets a new one. */
   throttleWindow: ThrottleWindow
   /** Runs a write that requeues dead retractions while none is being resent, which would then be sent twice. */
@@ -111,6 +113,7 @@ export const makeSender = (sink: string, context: Context.Context<OwnedNetwork>)
   const handle = sinkHandle(sink)
   const receipts = new SinkReceipts(owned, sink)
   const autoReplayStored = new Signal()
+  let successes = 0
   const senderContext = { owned, receipts, services: context }
   const calls = makeSinkCalls(sink, senderContext, clock)
 
@@ -192,6 +195,7 @@ export const makeSender = (sink: string, context: Context.Context<OwnedNetwork>)
         if (answer._tag === "Fewer") continue
         if (answer._tag === "GivenUp") return answer
         if (answer._tag === "Delivered") {
+          successes++
           if (rows[0]!.kind === "match") resender.matchDelivered()
           return answer
         }
@@ -258,6 +262,7 @@ export const makeSender = (sink: string, context: Context.Context<OwnedNetwork>)
     pauseIfGone,
     resender,
     autoReplayStored,
+    successes: () => successes,
     throttleWindow: new ThrottleWindow(),
     betweenResends: resending.withPermits(1),
     receipts,

@@ -6,14 +6,17 @@
  * (`withAutoReplay` in attempts.ts decides). While a sink has such dead letters, the network's owner repeats this round:
  *
  * 1. Waits: up to 2 s at first and after a success, then twice as long each time, up to 15 s.
- * 2. Orders them by age, but puts the recipients whose payments have ended a round last, in the order of those rounds. One
- *    recipient's payments take turns in the same way. So neither a payment nor a recipient that always fails blocks the others.
+ * 2. Orders them by age, but puts the recipients whose payments have failed last, in the order of those rounds. One
+ *    recipient's payments take turns in the same way.
  * 3. Replays each with one attempt, beside the sink's other deliveries. It skips a match whose monitor is disabled or
  *    deleted, whose network is paused, or for which the throttle has no capacity.
- * 4. Stops at the first that fails and keeps `autoReplay`, so a sink that is down gets one request in each round.
+ * 4. Stops at a failure that may mean that the receiver is down, so that such a receiver gets one request in each round.
+ * 5. Goes on after a failure that may concern only one recipient, such as a 404 for a closed account. It then skips that
+ *    recipient, and the dead letters that are resting. Each failure lets a dead letter rest twice as long.
  *
- * For example, Alice's 100, Alice's 20 and Bob's 50 get a 404. The first round tries the 100 and fails. Then the receiver is
- * back. The second round delivers the 50, the 20 and the 100. Had one of them got a 422, it would be left to an operator.
+ * For example, a ledger always answers 404 for 1,000 closed accounts, and once for Bob. The first round tries all, and
+ * delivers Bob's payment. The second tries one, and the third all the others. In the end, each is tried in every 16th round.
+ * A payment that gets a 422 is left to an operator.
  *
  * A retraction that has used up its retries is not sent here, but by resender.ts, ahead of later matches.
  */
@@ -26,21 +29,27 @@ import { Senders } from "../../flow/delivery/senders.ts"
 import { type NetworkFault, OwnedNetwork } from "../../flow/ownership/owned-network.ts"
 import { factsOf } from "../../model/match-facts.ts"
 import { retryDelayMs } from "../../model/policy.ts"
+import type { DeliveryError } from "../../plugin/contract/error.ts"
 import type { AutoReplayKey } from "../../storage/dead-letter.ts"
 import { type Replays, sinkRefusal } from "./replays.ts"
 
 /** Rows per read, which keeps it to a few ms. */
 const PAGE = 1_000
 
+/** The most rounds from one attempt of a dead letter to its next, while the receiver is up. */
+const MAX_REST_ROUNDS = 16
+
 /** Whether a monitor's matches may be sent now. */
 type IsActive = (monitor: string) => boolean
 
 /** A dead letter, with what decides its place in a round. */
 interface Waiting extends AutoReplayKey {
-  /** The address that was paid. Retractions have none, and so count as one recipient. */
+  /** The address that was paid. A retraction does not tell it, and so counts as a recipient of its own. */
   readonly recipient: string | undefined
-  /** The number of the last round that its failure has ended, or 0. */
+  /** The number of the last round in which it failed, or 0. */
   failedIn: number
+  /** For how many rounds from then on it is resting. */
+  restRounds: number
 }
 
 const inTurns = (oldestFirst: ReadonlyArray<Waiting>): ReadonlyArray<Waiting> => {
@@ -48,6 +57,13 @@ const inTurns = (oldestFirst: ReadonlyArray<Waiting>): ReadonlyArray<Waiting> =>
   const lastFailures = new Map(letters.map(({ recipient, failedIn }) => [recipient, failedIn]))
   return letters.toSorted((a, b) => lastFailures.get(a.recipient)! - lastFailures.get(b.recipient)!)
 }
+
+/**
+ * Whether the receiver may accept other recipients' payments after this failure. An error such as a 500 can also mean that
+ * it is down, unless it has accepted something since the last round.
+ */
+const mayConcernOneRecipient = (failure: DeliveryError | null, isReceiverUp: boolean): boolean =>
+  failure?._tag === "Permanent" || (failure?._tag === "Transient" && isReceiverUp)
 
 const replayToSink = Effect.fnUntraced(function* (
   replays: Replays,
@@ -62,14 +78,18 @@ const replayToSink = Effect.fnUntraced(function* (
   let known = new Map<number, Waiting>()
   let rounds = 0
   let roundsSinceSuccess = 0
-  let retryAfterMs: number | null = null
+  let lastFailure: DeliveryError | null = null
+  /** The sink's successes by the end of the last round. */
+  let knownSuccesses = Infinity
 
   const hasLetters = Effect.map(storage.autoReplays(network, sink, { after: 0, limit: 1 }), ({ length }) => length > 0)
 
   const withRecipient = Effect.fnUntraced(function* (key: AutoReplayKey): Effect.fn.Return<Waiting, NetworkFault> {
+    const untried = { ...key, failedIn: 0, restRounds: 0 }
+    if (key.kind === "retracted") return { ...untried, recipient: `retraction ${key.seq}` }
     const payload = (yield* storage.deadLetter(network, key.seq))?.payload
     const recipient = payload ? factsOf(JSON.parse(payload)).transfer?.address : undefined
-    return { ...key, recipient, failedIn: 0 }
+    return { ...untried, recipient }
   })
 
   const allLetters = Stream.paginate(0, (after) =>
@@ -87,7 +107,7 @@ const replayToSink = Effect.fnUntraced(function* (
     next: ({ retry, isDestination }) =>
       isDestination || (kind === "match" && !isActive(monitor)) ? null : { ...retry, maxAttempts: 1 },
     ended: (result) => {
-      retryAfterMs = result._tag === "Dead" && result.failure !== null ? retryAfterOf(result.failure) : null
+      lastFailure = result._tag === "Dead" ? result.failure : null
     },
   })
 
@@ -110,19 +130,32 @@ const replayToSink = Effect.fnUntraced(function* (
     rounds++
     const letters = yield* allLetters
     known = new Map(letters.map((letter) => [letter.seq, letter]))
+    const isReceiverUp = sender.successes() > knownSuccesses
+    const failedRecipients = new Set<Waiting["recipient"]>()
     for (const letter of inTurns(letters)) {
+      const isResting = failedRecipients.size > 0 && rounds < letter.failedIn + letter.restRounds
+      if (isResting || failedRecipients.has(letter.recipient)) continue
       const replayed = yield* replay(letter)
       if (replayed?._tag === "Delivered") roundsSinceSuccess = 0
-      if (replayed?._tag === "Dead" && replayed.autoReplay) {
-        letter.failedIn = rounds
-        return
-      }
+      if (replayed?._tag !== "Dead" || !replayed.autoReplay) continue
+      letter.failedIn = rounds
+      letter.restRounds = Math.min(2 * letter.restRounds || 2, MAX_REST_ROUNDS)
+      if (!mayConcernOneRecipient(lastFailure, isReceiverUp)) break
+      failedRecipients.add(letter.recipient)
     }
+    knownSuccesses = sender.successes()
   })
+
+  const takeRetryAfterMs = (): number | null => {
+    const retryAfterMs = lastFailure && retryAfterOf(lastFailure)
+    lastFailure = null
+    return retryAfterMs
+  }
 
   while (true) {
     yield* sender.autoReplayStored.wait()
     roundsSinceSuccess = 0
+    knownSuccesses = Infinity
     while (yield* hasLetters) {
       if (sinkRefusal(sink, handle) !== null) {
         yield* handle.changed
@@ -130,8 +163,7 @@ const replayToSink = Effect.fnUntraced(function* (
         continue
       }
       roundsSinceSuccess++
-      yield* Effect.sleep(retryDelayMs(RESEND_DELAYS, roundsSinceSuccess, yield* Random.next, retryAfterMs))
-      retryAfterMs = null
+      yield* Effect.sleep(retryDelayMs(RESEND_DELAYS, roundsSinceSuccess, yield* Random.next, takeRetryAfterMs()))
       yield* round
     }
     known.clear()

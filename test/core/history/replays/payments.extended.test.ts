@@ -15,7 +15,7 @@ import { releaseNetworks, releaseNewDatabase } from "../../../support/hold.ts"
 import { fast } from "../../../support/host-sinks.ts"
 import { waitForEnd, waitForNetwork } from "../../../support/network.ts"
 import { type Answer, respond, startReceiver } from "../../../support/receiver.ts"
-import { resourcesOf, startRuntime } from "../../../support/runtime.ts"
+import { resourcesOf } from "../../../support/runtime.ts"
 import { allTransfers, transfer } from "../../../support/scripted-network.ts"
 import { ScriptedFeed, scriptedSource } from "../../../support/scripted-source.ts"
 import { describeEachDatabase } from "../../../support/suites/databases.ts"
@@ -95,6 +95,35 @@ const setUp = Effect.fnUntraced(function* ({ on = "SQLite", sink = {}, plugins =
     return { runtime, resources: resourcesOf(runtime), letters: lettersIn(runtime), afterRound, stop }
   })
   return { database, feed, ledger, start, ...(yield* start) }
+})
+
+const ALICE = 3
+const TO_BOB = tokenTransfer(1, 2, 4, 1)
+
+const toClosedAccounts = (count: number) =>
+  Array.from({ length: count }, (_, i) => tokenTransfer(1, 2, 100 + i, 100 + i))
+
+/** A chain whose first block has these payments. Unlike the scripted source, it tells who was paid. */
+const setUpChain = Effect.fnUntraced(function* (payments: ReadonlyArray<typeof TO_BOB>, retry?: object) {
+  const chain = new SimulatedChain().mine(1, payments)
+  const { url } = yield* simulatedNode(chain)
+  const config = { chain_id: chain.chainId, url, confirmations: 0, start: 1, poll_interval_ms: 100 }
+  const selector = { kind: "event", address: addressOf(1), event: TRANSFER, include: ["payment"] }
+  const ledger = yield* startLedger
+  const resources = {
+    networks: [{ id: "test", module: "evm-rpc", config }],
+    sinks: [{ id: "ledger", module: "webhook", confirmations: 0, config: { url: ledger.url }, retry }],
+    monitors: [allTransfers(["ledger"], { selector })],
+  }
+  const { storage } = yield* DATABASES.SQLite
+  const layer = Blockwatcher.layer({ storage: Layer.fresh(storage), plugins: [evmRpc, webhook], resources })
+  let isNew = true
+  const start = Effect.tap(Layer.build(layer), (runtime) => {
+    const release = isNew ? releaseNewDatabase(runtime) : Effect.void
+    isNew = false
+    return release
+  })
+  return { chain, ledger, start }
 })
 
 describeEachDatabase("a payment's dead letter on %s", (on) => {
@@ -217,21 +246,65 @@ describe.concurrent("a payment that is sent again", () => {
 
   it.live("waits for one of Alice's refused payments at most, however many she has", () =>
     Effect.gen(function* () {
-      const [alice, bob] = [3, 4]
-      const ofAlice = [10, 20, 30].map((value) => tokenTransfer(1, 2, alice, value))
-      const chain = new SimulatedChain().mine(1, [...ofAlice, tokenTransfer(1, 2, bob, 1)])
-      const config = { chain_id: chain.chainId, url: (yield* simulatedNode(chain)).url, confirmations: 0, start: 1 }
-      const selector = { kind: "event", address: addressOf(1), event: TRANSFER, include: ["payment"] }
-      const ledger = yield* startLedger
+      const ofAlice = [10, 20, 30].map((value) => tokenTransfer(1, 2, ALICE, value))
+      const { ledger, start } = yield* setUpChain([...ofAlice, TO_BOB])
       ledger.answer = (request) => (request === "+1" && ledger.count("+1") > 1 ? 200 : 404)
-      const resources = {
-        networks: [{ id: "test", module: "evm-rpc", config }],
-        sinks: [{ id: "ledger", module: "webhook", confirmations: 0, config: { url: ledger.url } }],
-        monitors: [allTransfers(["ledger"], { selector })],
-      }
-      yield* releaseNewDatabase(yield* startRuntime({ plugins: [evmRpc, webhook], resources }))
+      yield* start
       yield* ledger.waitForBalance(1)
       assert.deepStrictEqual(ledger.requests.slice(4, 6), ["+10", "+1"])
+    }),
+  )
+
+  it.live("reaches Bob in the first round, behind 1,000 closed accounts and after a restart", () =>
+    Effect.gen(function* () {
+      const { ledger, start } = yield* setUpChain([...toClosedAccounts(1_000), TO_BOB])
+      ledger.answer = () => 404
+      yield* Effect.scoped(Effect.flatMap(start, (runtime) => waitForLetters(runtime, 1_001)))
+      ledger.requests.length = 0
+      ledger.answer = (request) => (request === "+1" ? 200 : 404)
+      yield* start
+      yield* ledger.waitForBalance(1)
+      assert.lengthOf(new Set(ledger.requests), ledger.requests.length)
+    }),
+  )
+
+  it.live("asks about closed accounts less and less often", () =>
+    Effect.gen(function* () {
+      const { ledger, start } = yield* setUpChain(toClosedAccounts(40))
+      const times: Array<number> = []
+      ledger.answer = () => {
+        times.push(Date.now())
+        return 404
+      }
+      yield* start
+      // The delivery and the first round ask about each, and the second round about one.
+      yield* waitUntil("the third round has begun", () => times.length >= 82, 60_000)
+      assert.isAtLeast(times[81]! - times[80]!, 1_000)
+    }),
+  )
+
+  it.live("reaches Bob behind accounts that always get a 500, once the receiver has accepted another payment", () =>
+    Effect.gen(function* () {
+      const { ledger, chain, start } = yield* setUpChain([...toClosedAccounts(40), TO_BOB], { maxAttempts: 1 })
+      ledger.answer = (request) => (request === "+2" || (request === "+1" && ledger.count("+1") > 1) ? 200 : 500)
+      yield* start
+      yield* waitUntil("the first round has failed", () => ledger.requests.length > 41, 60_000)
+      chain.mine(1, [tokenTransfer(1, 2, ALICE, 2)])
+      yield* ledger.waitForBalance(3)
+    }),
+  )
+
+  it.live("costs a receiver that answers 503 one request in each round, however many recipients wait", () =>
+    Effect.gen(function* () {
+      const { ledger, start } = yield* setUpChain(toClosedAccounts(5), { maxAttempts: 1 })
+      const times: Array<number> = []
+      ledger.answer = () => {
+        times.push(Date.now())
+        return 503
+      }
+      yield* start
+      yield* waitUntil("the second round has begun", () => times.length >= 7, 60_000)
+      assert.isAtLeast(times[6]! - times[5]!, 1_000)
     }),
   )
 
@@ -391,6 +464,17 @@ describe.concurrent("a payment's refused retraction", () => {
       // Another dead retraction makes the sink look for those that must go first.
       feed.fork(2, "third", [transfer(4)], [alarm(8)])
       yield* ledger.waitForBalance(315)
+    }),
+  )
+
+  it.live("is not delayed by 40 others that are always refused", () =>
+    Effect.gen(function* () {
+      const { feed, ledger } = yield* setUp()
+      feed.append([transfer(1000)], [...Array.from({ length: 40 }, () => transfer(1)), transfer(100), transfer(1)])
+      yield* ledger.waitForBalance(1141)
+      ledger.answer = (request) => (request === "-1" || ledger.count(request) === 1 ? 404 : 200)
+      feed.fork(1, "other", [], [])
+      yield* ledger.waitForBalance(1041)
     }),
   )
 
