@@ -5,7 +5,8 @@ import type { FeedRestore } from "./restores.ts"
 /** Selects the feed items of a network with `after` < position <= `upTo`. */
 export interface FeedPage {
   readonly network: string
-  readonly monitor?: string
+  /** Only the items of these monitors. Each costs a lookup by index. */
+  readonly monitors?: ReadonlyArray<string> | undefined
   readonly kinds: ReadonlyArray<"match" | "retracted">
   readonly after: number
   readonly upTo?: number

@@ -16,7 +16,7 @@ import type { FeedState, StoredFeedItem } from "../../storage/feed-item.ts"
 import { generationsOf } from "../../storage/generation.ts"
 import { Storage } from "../../storage/storage.ts"
 import { visibleTo } from "./confinement.ts"
-import { type ItemFilter, wouldShow } from "./item-filter.ts"
+import { type ItemFilter, monitorsOf, wouldShow } from "./item-filter.ts"
 import type { LiveLog } from "./live-log.ts"
 import { PageSize, sizeOf, STEP_SIZE } from "./page-size.ts"
 import type { Positions } from "./position.ts"
@@ -53,6 +53,10 @@ export class FeedReader {
   #restored: ReadonlyArray<FeedState> | null = null
   /** The networks of a confined subscriber, as they were when it last read. */
   #networks: ReadonlySet<string> | undefined
+  /** The only monitors whose items it shows; undefined if it shows all. */
+  readonly #monitors: ReadonlyArray<string> | undefined
+  /** The networks in which so few items are of those monitors that looking them up costs less than a scan. */
+  readonly #sparse = new Set<string>()
 
   /** @param onItem gets each item that passes the filter, when `positions` have just reached it */
   constructor(shared: SharedFeed, filter: ItemFilter, positions: Positions, onItem: (item: SharedItem) => void) {
@@ -60,6 +64,7 @@ export class FeedReader {
     this.#shared = shared
     this.#filter = filter
     this.#onItem = onItem
+    this.#monitors = monitorsOf(filter)
     this.#pageSize = new PageSize(shared.page, sizeOf)
     this.#positions = new Map(positions)
   }
@@ -149,17 +154,12 @@ export class FeedReader {
     const { generation } = this.#log
     const upTo = this.#log.read.get(network)!
     const owed = owedAfter(this.#positions, this.#filter, network)
-    const { monitor, kinds } = this.#filter
+    const { kinds } = this.#filter
     if (kinds.length > 0) {
       const { limit } = this.#pageSize
-      const page = yield* this.#shared.pages.read({
-        network,
-        kinds,
-        after: this.#positions.get(network) ?? 0,
-        upTo,
-        limit,
-        ...(monitor === undefined ? {} : { monitor }),
-      })
+      const after = this.#positions.get(network) ?? 0
+      const monitors = this.#monitors?.length === 1 || this.#sparse.has(network) ? this.#monitors : undefined
+      const page = yield* this.#shared.pages.read({ network, monitors, kinds, after, upTo, limit })
       if (owed !== undefined) {
         // Checked after reading the page, so that a concurrent trim cannot go unnoticed.
         const states = yield* storage.feedStates(network, new Map([[network, owed]]))
@@ -171,11 +171,23 @@ export class FeedReader {
       if (generation !== generationsOf(storage).generation) return
       this.#pageSize.adaptTo(page.map((item) => item.stored))
       yield* awaitSlice
-      for (const item of page) this.#take(item)
-      if (page.length === limit) return
+      const shown = page.filter((item) => this.#take(item)).length
+      if (page.length === limit) return this.#judgeDensity(network, shown, page.at(-1)!.stored.position - after)
     }
     this.#advance(network, upTo)
   })
+
+  /**
+   * Decides how the network's next page is read, from how many of the last positions were shown. A lookup costs about as
+   * much for each monitor as a scan does for each position, and twice as much for each item.
+   */
+  #judgeDensity(network: string, shown: number, positions: number): void {
+    if (this.#monitors === undefined) return
+    const { limit } = this.#pageSize
+    const positionsOfPage = (limit * positions) / shown
+    if (positionsOfPage > this.#monitors.length + 2 * limit) this.#sparse.add(network)
+    else this.#sparse.delete(network)
+  }
 
   /** The next network, round robin by id, that this subscriber has not read to the end. */
   #nextLagging(): string | undefined {

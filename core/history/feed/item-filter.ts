@@ -61,6 +61,10 @@ export const itemFilter = (
   }),
 })
 
+/** The monitors to which a filter is limited, or undefined if it shows the items of all. */
+export const monitorsOf = ({ monitor, monitors, confinement }: ItemFilter): ReadonlyArray<string> | undefined =>
+  monitor === undefined ? (monitors ?? confinement?.monitors)?.values().toArray() : [monitor]
+
 /** Whether the filter shows an item of a network, or would have shown those of a trim. */
 export const wouldShow = (filter: ItemFilter, network: string, item: ItemOrTrim): boolean =>
   (filter.network === undefined || filter.network === network) &&

@@ -140,19 +140,20 @@ export class MatchSearch {
   }
 
   /**
-   * Returns the monitors whose matches the next step looks up by index, or undefined for a scan. A filter by severity
-   * scans until that has cost as much as a lookup for each of its monitors.
+   * Returns the monitors whose matches the next step looks up by index, or undefined for a scan. A filter with many
+   * monitors scans until that has cost as much as a lookup for each of them.
    */
   #monitorsToAsk(): ReadonlyArray<string> | undefined {
     const { monitor, severity, acknowledged, confinement } = this.#filter
     // Either the acknowledged matches or those of the monitors may be the few, so their indexes take turns.
     if (acknowledged === true && this.#steps % 2 === 0) return undefined
     if (monitor !== undefined) return [monitor]
-    if (confinement !== undefined && confinement.monitors.size <= FEW_MONITORS) return [...confinement.monitors]
+    const affordable = Math.max(FEW_MONITORS, this.#scanned)
+    if (confinement !== undefined && confinement.monitors.size <= affordable) return [...confinement.monitors]
     if (severity === undefined) return undefined
     const ids = Array.from(new Set(severity), (one) => this.#monitors.idsWith(this.network, one))
     const lookups = ids.reduce((sum, { length }) => sum + length, 0)
-    return lookups <= Math.max(FEW_MONITORS, this.#scanned) ? [...new Set(ids.flat())] : undefined
+    return lookups <= affordable ? [...new Set(ids.flat())] : undefined
   }
 
   #select(keys: ReadonlyArray<MatchKey>) {

@@ -22,7 +22,7 @@ export class RecentPages {
   #pages: ReadonlyArray<Page> = []
 
   readonly read = Effect.fnUntraced({ self: this }, function* (this: RecentPages, page: FeedPage) {
-    const key = JSON.stringify([page.network, page.monitor, page.kinds, page.after, page.limit])
+    const key = JSON.stringify([page.network, page.monitors, page.kinds, page.after, page.limit])
     const now = yield* Clock.currentTimeMillis
     const known = this.#pages.find((one) => one.key === key)
     if (known !== undefined && now - known.readAt < MAX_AGE_MS) return known.items

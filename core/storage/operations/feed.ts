@@ -5,10 +5,11 @@ import type { StorageError } from "../error.ts"
 import type { FeedEnd, FeedPage, FeedState, MatchItem, RetractedItem, StoredFeedItem } from "../feed-item.ts"
 import { firstNumber, RESET_RECORD, RESTORED_RECORD } from "../generation.ts"
 import { LATENESS } from "../lateness.ts"
-import type { Database, Queries, Read } from "../queries.ts"
+import type { Database, Queries, Read, Value } from "../queries.ts"
 import { restoresOf } from "../restores.ts"
-import { indexedBy, sql } from "../sql.ts"
+import { indexedBy, type Sql, sql } from "../sql.ts"
 import { IS_CRITICAL } from "./acknowledgements.ts"
+import { atPositions, firstOfMonitors, monitorPositionSql } from "./monitor-positions.ts"
 
 type Retraction = Pick<RetractedItem, "network" | "cursor" | "matchId" | "life">
 
@@ -81,10 +82,12 @@ export const feedSql = {
     WHERE network = $1 AND position > $2 AND position <= $3 ORDER BY position LIMIT $4`,
   feedMatchesOf: sql`SELECT ${MATCH} FROM matches ${indexedBy("matches_monitor_position")}
     WHERE network = $1 AND monitor = $5 AND position > $2 AND position <= $3 ORDER BY position LIMIT $4`,
+  feedMatchesAt: atPositions(MATCH, "matches_position", "position"),
   feedRetracted: sql`SELECT ${RETRACTED} FROM matches
     WHERE network = $1 AND ended_position > $2 AND ended_position <= $3 ORDER BY ended_position LIMIT $4`,
   feedRetractedOf: sql`SELECT ${RETRACTED} FROM matches ${indexedBy("matches_monitor_ended")}
     WHERE network = $1 AND monitor = $5 AND ended_position > $2 AND ended_position <= $3 ORDER BY ended_position LIMIT $4`,
+  feedRetractedAt: atPositions(RETRACTED, "matches_ended", "ended_position"),
   retractedMatches: {
     sqlite: `SELECT ${CONTENT.sqlite} FROM matches
       WHERE network = $1 AND primary_pos = $2 AND secondary_pos = $3 AND id = $4 AND life = $5`,
@@ -112,13 +115,34 @@ export const feedSql = {
 const emissionCursorOf = (primary: number | null, secondary: number | null): Pick<MatchItem, "emissionCursor"> =>
   primary === null || secondary === null ? {} : { emissionCursor: { primary, secondary } }
 
+/** How to read one kind of item: for all monitors, for one, and for several by their positions. */
+interface ItemReads<Row> {
+  readonly row: { readonly all: (statement: Sql, ...values: ReadonlyArray<Value>) => Queries<ReadonlyArray<Row>> }
+  readonly ofAll: Sql
+  readonly ofOne: Sql
+  readonly positions: Sql
+  readonly at: Sql
+}
+
+const rowsOf = <Row extends { readonly position: number }>(
+  { network, monitors, after, upTo = Number.MAX_SAFE_INTEGER, limit }: FeedPage,
+  { row, ofAll, ofOne, positions, at }: ItemReads<Row>,
+): Queries<ReadonlyArray<Row>> => {
+  if (monitors === undefined) return row.all(ofAll, network, after, upTo, limit)
+  if (monitors.length === 1) return row.all(ofOne, network, after, upTo, limit, monitors[0]!)
+  const range = { network, after, upTo, newestFirst: false }
+  return firstOfMonitors(positions, range, limit, monitors, (found) => row.all(at, network, found))
+}
+
 function* matchItems(page: FeedPage): Queries<ReadonlyArray<MatchItem>> {
-  const { network, monitor, after, upTo = Number.MAX_SAFE_INTEGER, limit } = page
-  const values = [network, after, upTo, limit]
-  const found =
-    monitor === undefined
-      ? yield* MATCH.all(feedSql.feedMatches, ...values)
-      : yield* MATCH.all(feedSql.feedMatchesOf, ...values, monitor)
+  const { network } = page
+  const found = yield* rowsOf(page, {
+    row: MATCH,
+    ofAll: feedSql.feedMatches,
+    ofOne: feedSql.feedMatchesOf,
+    positions: monitorPositionSql.oldestPositions,
+    at: feedSql.feedMatchesAt,
+  })
   return found.map(({ keptPrimary, keptSecondary, lateness, ...item }) => ({
     kind: "match",
     network,
@@ -130,11 +154,14 @@ function* matchItems(page: FeedPage): Queries<ReadonlyArray<MatchItem>> {
 }
 
 function* retractedItems(page: FeedPage): Queries<ReadonlyArray<RetractedItem>> {
-  const { network, monitor, after, upTo = Number.MAX_SAFE_INTEGER, limit } = page
-  const found =
-    monitor === undefined
-      ? yield* RETRACTED.all(feedSql.feedRetracted, network, after, upTo, limit)
-      : yield* RETRACTED.all(feedSql.feedRetractedOf, network, after, upTo, limit, monitor)
+  const { network } = page
+  const found = yield* rowsOf(page, {
+    row: RETRACTED,
+    ofAll: feedSql.feedRetracted,
+    ofOne: feedSql.feedRetractedOf,
+    positions: monitorPositionSql.oldestRetractions,
+    at: feedSql.feedRetractedAt,
+  })
   return found.map(({ isCritical, ...item }) => ({
     kind: "retracted",
     network,

@@ -5,6 +5,7 @@ import { columnsOf, computed, cursorIn, rowOf } from "../columns.ts"
 import { MatchEntity, SparedMatchEntity } from "../entities/rows.ts"
 import { all, type Database, type Queries, type Read } from "../queries.ts"
 import { amongJson, anyOf, FENCE, hasText, indexedBy, type Sql, sql, unindexed } from "../sql.ts"
+import { atPositions, firstOfMonitors, monitorPositionSql } from "./monitor-positions.ts"
 
 /** A network's feed positions with `after` < position <= `upTo`, and the end from which they are read. */
 export interface PositionRange {
@@ -75,7 +76,6 @@ const TIME_SPAN = "8192"
 const m = columnsOf(MatchEntity)
 const COMMON = { pk: m.pk, time: m.eventTime, isRetracted: m.ended.map(Boolean) }
 const PLACE = { position: m.position.narrow<number>(), monitor: m.monitor }
-const POSITION = rowOf(PLACE)
 const OF_KEY = {
   revision: m.revision,
   isDelayed: computed("CAST(late > 0 OR kept_primary IS NOT NULL AS integer)").map(Boolean),
@@ -96,15 +96,8 @@ const keys = (order: Order) => sql`SELECT ${KEY} FROM matches ${indexedBy("match
 const acknowledged = (order: Order) => sql`SELECT ${KEY} FROM matches ${indexedBy("matches_acknowledged")}
   WHERE ${IN_RANGE} AND acknowledgement IS NOT NULL ORDER BY position ${order} LIMIT $4`
 
-const ofMonitor = (columns: Sql, monitor: string, order: Order) =>
-  sql`SELECT ${columns} FROM matches ${indexedBy("matches_monitor_position")}
-    WHERE ${IN_RANGE} AND monitor = ${monitor} ORDER BY position ${order} LIMIT $4`
-
-const positionsOfEach = (order: Order): Sql => ({
-  sqlite: ofMonitor(POSITION, "$5", order).sqlite,
-  postgres: `SELECT n.* FROM unnest($5::text[]) u(id)
-    CROSS JOIN LATERAL (${ofMonitor(POSITION, "u.id", order).postgres}) n`,
-})
+const keysOfOne = (order: Order) => sql`SELECT ${KEY} FROM matches ${indexedBy("matches_monitor_position")}
+  WHERE ${IN_RANGE} AND monitor = $5 ORDER BY position ${order} LIMIT $4`
 
 const ITS_MATCH: Sql = {
   sqlite: "CROSS JOIN matches m ON m.pk = s.match_pk",
@@ -169,15 +162,9 @@ export const matchSearchSql = {
   newestKeys: keys("DESC"),
   oldestAcknowledged: acknowledged("ASC"),
   newestAcknowledged: acknowledged("DESC"),
-  oldestKeysOf: ofMonitor(KEY, "$5", "ASC"),
-  newestKeysOf: ofMonitor(KEY, "$5", "DESC"),
-  oldestPositions: positionsOfEach("ASC"),
-  newestPositions: positionsOfEach("DESC"),
-  keysAt: {
-    sqlite: `SELECT ${KEY.sqlite} FROM matches INDEXED BY matches_position WHERE network = $1 AND position = $2`,
-    postgres: `SELECT n.* FROM unnest($2::bigint[]) u(at) CROSS JOIN LATERAL (SELECT ${KEY.postgres} FROM matches
-      WHERE network = $1 AND position BETWEEN u.at AND u.at ORDER BY position LIMIT 1) n`,
-  },
+  oldestKeysOf: keysOfOne("ASC"),
+  newestKeysOf: keysOfOne("DESC"),
+  keysAt: atPositions(KEY, "matches_position", "position"),
   oldestSpared: spared("ASC"),
   newestSpared: spared("DESC"),
   oldestExtent: extent("ASC"),
@@ -196,31 +183,6 @@ export const matchSearchSql = {
   mayMissLaterLife: sql`SELECT CAST(${MAY_MISS_LATER_LIFE} AS integer) FROM matches m WHERE m.pk = $1`,
 }
 
-/** Reads one position of each monitor, and then more and more of those that can still add to the first `limit`. */
-function* keysOfSeveral(
-  range: PositionRange,
-  limit: number,
-  monitors: ReadonlyArray<string>,
-): Queries<Array<MatchKey>> {
-  const { network, after, upTo, newestFirst } = range
-  const statement = newestFirst ? matchSearchSql.newestPositions : matchSearchSql.oldestPositions
-  const sign = newestFirst ? -1 : 1
-  let positions: ReadonlyArray<number> = []
-  for (let open = monitors, each = 1; open.length > 0; each = Math.min(each * 2, limit)) {
-    const read = yield* POSITION.all(statement, network, after, upTo, each, open)
-    const known = new Set([...positions, ...read.map(({ position }) => position)])
-    positions = [...known].toSorted((a, b) => sign * (a - b)).slice(0, limit)
-    const end = sign * (positions[limit - 1] ?? sign * Infinity)
-    open = Array.from(Map.groupBy(read, ({ monitor }) => monitor))
-      .filter(([, rows]) => rows.length === each && rows.every(({ position }) => sign * position < end))
-      .map(([monitor]) => monitor)
-  }
-  const found = yield* KEY.all(matchSearchSql.keysAt, network, positions)
-  // Some were trimmed meanwhile, and a short result would end the search.
-  if (found.length < positions.length) return yield* keysOfSeveral(range, limit, monitors)
-  return found.toSorted((a, b) => sign * (a.position - b.position))
-}
-
 function* keysOf(
   range: PositionRange,
   limit: number,
@@ -229,8 +191,12 @@ function* keysOf(
   const { network, after, upTo, newestFirst } = range
   const { oldestKeys, newestKeys, oldestKeysOf, newestKeysOf } = matchSearchSql
   if (monitors === undefined) return yield* KEY.all(newestFirst ? newestKeys : oldestKeys, network, after, upTo, limit)
-  if (monitors.length !== 1) return yield* keysOfSeveral(range, limit, monitors)
-  return yield* KEY.all(newestFirst ? newestKeysOf : oldestKeysOf, network, after, upTo, limit, monitors[0]!)
+  if (monitors.length === 1)
+    return yield* KEY.all(newestFirst ? newestKeysOf : oldestKeysOf, network, after, upTo, limit, monitors[0]!)
+  const { oldestPositions, newestPositions } = monitorPositionSql
+  return yield* firstOfMonitors(newestFirst ? newestPositions : oldestPositions, range, limit, monitors, (positions) =>
+    KEY.all(matchSearchSql.keysAt, network, positions),
+  )
 }
 
 /** The parameters of a scan. `monitors` is JSON. */

@@ -61,7 +61,7 @@ export const readChanges = Effect.fnUntraced(function* (
   const storage = yield* Storage
   const pages = yield* Effect.forEach(
     monitors.filter(({ reveals }) => reveals === "control" && after < upTo),
-    ({ id }) => storage.feedPage({ network, monitor: id, kinds: ["match"], after, upTo, limit: MAX_CHANGES }),
+    ({ id }) => storage.feedPage({ network, monitors: [id], kinds: ["match"], after, upTo, limit: MAX_CHANGES }),
   )
   return {
     changes: pages.flat().flatMap((item) => (item.kind === "match" ? [(JSON.parse(item.payload) as Match).event] : [])),
@@ -107,8 +107,9 @@ export const makeTriggerReader = (network: string, start: Marks) => {
   const ofMatches = Effect.fnUntraced(function* (monitor: Revealing, activity: MonitorActivity, end: number) {
     const matches = `${activity.matches} ${activity.lastMatchAt}`
     if (matches === lastMatches) return []
-    const page = { network, monitor: monitor.id, kinds: ["match"], after: position, upTo: end, limit: PAGE } as const
-    const items = yield* Storage.use((storage) => storage.feedPage(page))
+    const items = yield* Storage.use((storage) =>
+      storage.feedPage({ network, monitors: [monitor.id], kinds: ["match"], after: position, upTo: end, limit: PAGE }),
+    )
     lastMatches = matches
     position = end
     return items.flatMap((item) =>

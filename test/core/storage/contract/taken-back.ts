@@ -38,8 +38,10 @@ export const takenBack = (test: Test): void => {
       assert.deepStrictEqual(seen(yield* storage.feedPage(page)), ["match 1", "match 2", "match 3", "retracted 4"])
       assert.deepStrictEqual(seen(yield* storage.feedPage({ ...page, after: 2, limit: 1 })), ["match 3"])
       assert.deepStrictEqual(seen(yield* standingPage(storage, page)), ["match 1", "match 2"])
-      assert.deepStrictEqual(yield* storage.feedPage({ ...page, monitor: "mints" }), [])
-      const [retraction] = yield* storage.feedPage({ ...page, monitor: "transfers", after: 3 })
+      assert.deepStrictEqual(yield* storage.feedPage({ ...page, monitors: ["mints"] }), [])
+      const ofBoth = yield* storage.feedPage({ ...page, monitors: ["mints", "transfers"] })
+      assert.deepStrictEqual(ofBoth, yield* storage.feedPage(page))
+      const [retraction] = yield* storage.feedPage({ ...page, monitors: ["transfers"], after: 3 })
       assert.deepStrictEqual(retraction, {
         pk: retraction!.pk,
         revision: "r1",

@@ -74,6 +74,7 @@ describe("hot statements", () => {
     "newestKeysOf",
     "oldestPositions",
     "newestPositions",
+    "oldestRetractions",
     "oldestExtent",
     "newestExtent",
     "oldestWithText",
