@@ -36,7 +36,7 @@ const HERE = join(import.meta.dirname, "..")
 const LOGS_PER_BLOCK = 10
 
 /** Only this bench needs pg-boss, so `test:setup` does not install it. */
-const PG_BOSS = npmPackage("pg-boss", "12.38.1")
+const PG_BOSS = npmPackage("pg-boss", "12.45.0")
 const pgBossFolder = findProgram("pg-boss", PG_BOSS)
 
 /** Stores a backlog in one process, gives the planner its statistics, and handles the backlog in another process. */

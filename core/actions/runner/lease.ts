@@ -14,11 +14,11 @@ export class Lease {
   readonly #open: Map<number, Job>
   #since: number
 
-  constructor(batch: Batch, timeoutMs: number, now: number) {
+  constructor(batch: Batch, timeoutMs: number, claimedAt: number) {
     this.#first = batch[0]
     this.#timeoutMs = timeoutMs
     this.#open = new Map(batch.map((job) => [job.claimed.pk, job]))
-    this.#since = now
+    this.#since = claimedAt
   }
 
   /** Whether the lease still covers a run that begins now. */
