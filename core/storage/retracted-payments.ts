@@ -18,7 +18,8 @@ export const subjectsOf = (payload: string | null): ReadonlyArray<string> => {
 }
 
 /** The statement that adds a subject for all deliveries of an event, from their placeholders. The first retraction stays. */
-export const noteRetractionSql = (subject: string, event: string): string =>
+export const noteRetractionSql = (subject: string, matchId: string, event: string): string =>
   `insert into blockwatcher_retracted_payments (subject, action, match_id, delivery_pk)
     select ${subject}, d.action, e.match_id, d.pk from blockwatcher_events e
-      join blockwatcher_action_deliveries d on d.event_seq = e.seq where e.id = ${event} on conflict do nothing`
+      join blockwatcher_action_deliveries d on d.event_seq = e.seq
+      where e.match_id = ${matchId} and e.id = ${event} on conflict do nothing`

@@ -33,11 +33,18 @@ export interface Planned extends RepairedMatch {
 const ADD_EVENT = `insert into blockwatcher_events
   (id, type, created_at, version, encoding, depth, payload, match_pk, match_id, life, kind, network, primary_pos, emission)`
 
-const addDelivery = (session: Session, event: string, action: string, state: "waiting" | "cancelled", now: number) =>
+const addDelivery = (
+  session: Session,
+  matchId: string,
+  event: string,
+  action: string,
+  state: "waiting" | "cancelled",
+  now: number,
+) =>
   session.run(
     `insert into blockwatcher_action_deliveries (event_seq, match_id, attempts, action, state, due, created_at, settled_at)
-      select seq, match_id, 0, ?, ?, ?, ?, ? from blockwatcher_events where id = ? on conflict do nothing`,
-    [action, state, now, now, state === "waiting" ? null : now, event],
+      select seq, match_id, 0, ?, ?, ?, ?, ? from blockwatcher_events where match_id = ? and id = ? on conflict do nothing`,
+    [action, state, now, now, state === "waiting" ? null : now, matchId, event],
   )
 
 /** Gives the action a cancelled delivery of a match, because a retraction goes only to those that have a delivery. */
@@ -50,7 +57,7 @@ const presumeDelivered = async (session: Session, pk: number, { matchId, terms: 
       from matches where pk = ? and ended = 0 on conflict do nothing`,
     [event, as.type, now, pk],
   )
-  await addDelivery(session, event, as.action, "cancelled", now)
+  await addDelivery(session, matchId, event, as.action, "cancelled", now)
 }
 
 export const queueCorrection = async (
@@ -74,8 +81,8 @@ export const queueCorrection = async (
     kind,
     network,
   ])
-  await addDelivery(session, id, name, "waiting", now)
-  if (kind === "retracted") await noteRetraction(session, id, correction.payload)
+  await addDelivery(session, matchId, id, name, "waiting", now)
+  if (kind === "retracted") await noteRetraction(session, matchId, id, correction.payload)
   const replace = (sets: string, states: string) =>
     session.run(
       `update blockwatcher_action_deliveries set ${sets} where pk ${IN_LIST[session.database]} and state || '' in (${states})`,

@@ -59,7 +59,8 @@ export const findChanged = async (
   for (const piece of Iterable.chunksOf(new Set(repeats.map(rowOf)), KEYS_PER_STATEMENT)) {
     const rows = await session.all<{ delivery: string; hash: string | null; payload: string | null }>(
       `select k.delivery, k.payload_hash as hash, e.payload from blockwatcher_handled_deliveries k
-        left join blockwatcher_events e on k.payload_hash is null and e.id = substr(k.delivery, length('event:') + 1)
+        left join blockwatcher_events e on k.payload_hash is null and e.match_id is null
+          and e.id = substr(k.delivery, length('event:') + 1)
         where k.delivery in ${places(1, piece.length)}`,
       piece,
     )

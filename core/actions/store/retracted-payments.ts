@@ -28,6 +28,12 @@ export const readRetractions = async (
 }
 
 /** Notes that the deliveries of an event retract the match in `payload`. */
-export const noteRetraction = async (session: Session, event: string, payload: string): Promise<void> => {
-  for (const subject of subjectsOf(payload)) await session.run(noteRetractionSql("?", "?"), [subject, event])
+export const noteRetraction = async (
+  session: Session,
+  matchId: string,
+  event: string,
+  payload: string,
+): Promise<void> => {
+  for (const subject of subjectsOf(payload))
+    await session.run(noteRetractionSql("?", "?", "?"), [subject, matchId, event])
 }

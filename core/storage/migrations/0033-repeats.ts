@@ -29,7 +29,7 @@ export const statements: Statements = (dialect) => [
 const NOTE_PARKED = `update blockwatcher_action_deliveries
   set doubted_in = (select value from counters where name = 'generation') where code = 'restored'`
 
-const RETRACTIONS = `select e.id, coalesce(e.payload, m.payload) as payload from blockwatcher_events e
+const RETRACTIONS = `select e.id, e.match_id, coalesce(e.payload, m.payload) as payload from blockwatcher_events e
   left join matches m on m.pk = e.match_pk where e.kind = 'retracted' order by e.seq`
 
 /** Adds what keeps a payout from being repeated after a reorg, rewind or restore. */
@@ -37,7 +37,8 @@ export class Repeats extends Migration {
   override async up(): Promise<void> {
     for (const statement of [...statements(dialectOf(this.driver)), KEEP_ROW_KEYS, NOTE_PARKED])
       await this.execute(statement)
-    for (const { id, payload } of await this.execute(RETRACTIONS))
-      for (const subject of subjectsOf(payload)) await this.execute(noteRetractionSql("?", "?"), [subject, id])
+    for (const { id, match_id: matchId, payload } of await this.execute(RETRACTIONS))
+      for (const subject of subjectsOf(payload))
+        await this.execute(noteRetractionSql("?", "?", "?"), [subject, matchId, id])
   }
 }
