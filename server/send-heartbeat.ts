@@ -28,7 +28,7 @@ export const sendHeartbeat = Effect.fnUntraced(
     const { status } = yield* egress.request({
       method: "GET",
       url,
-      headers: { "user-agent": "blockwatcher" },
+      headers: {},
       // Ends before the schedule's limit does, to give a better reason.
       timeoutMs: 9_500,
       maxBytes: 1024,

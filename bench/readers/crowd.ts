@@ -67,6 +67,11 @@ const makeScenarios = (url: string, pid: number) => {
     return "ended early"
   }
 
+  const visit = async () => [
+    await loadPage("{ matches(last: 50) { nodes { id event } } }"),
+    await follow("narrow", feedOf(), HISTORY.blocks),
+  ]
+
   const connect = async () => {
     const headers = { authorization: "Bearer wide" }
     const socket = new WebSocket(url.replace("http", "ws"), "graphql-transport-ws", { headers })
@@ -76,10 +81,10 @@ const makeScenarios = (url: string, pid: number) => {
     return socket
   }
 
-  const cpuMsOf = async (visit: () => Promise<unknown>, times: number) => {
-    await visit()
+  const cpuMsOf = async (work: () => Promise<unknown>, times: number) => {
+    await work()
     const before = cpuOf(pid)
-    for (let i = 0; i < times; i++) await visit()
+    for (let i = 0; i < times; i++) await work()
     return Math.round(((cpuOf(pid) - before) * 1000) / times)
   }
 
@@ -88,13 +93,7 @@ const makeScenarios = (url: string, pid: number) => {
     pages: async () => tally(await crowdOf(() => loadPage(PAGE))),
 
     /** All load a page and catch up, and then all do it again at the same moment. */
-    visits: async () => {
-      const visit = async () => [
-        await loadPage("{ matches(last: 50) { nodes { id event } } }"),
-        await follow("narrow", feedOf(), HISTORY.blocks),
-      ]
-      return tally([...(await crowdOf(visit)), ...(await crowdOf(visit))].flat())
-    },
+    visits: async () => tally([...(await crowdOf(visit)), ...(await crowdOf(visit))].flat()),
 
     /** One connection sends everybody's pages and subscriptions, and reads nothing. */
     stalled: async () => {

@@ -2,14 +2,13 @@ import SchemaBuilder from "@pothos/core"
 import type { FeedListener } from "../../core/history/feed/item.ts"
 import type { Json } from "../../core/model/fields.ts"
 import type { Session } from "../access/access.ts"
-import type { Capacity, Recipient } from "./capacity.ts"
+import type { Capacity, QueuedContext, Recipient } from "./capacity.ts"
 import { requireOneGraphql } from "./one-copy.ts"
 import type { PacedItems } from "./paced.ts"
 import type { PluginInputs } from "./plugin-inputs/plugin-inputs.ts"
 import type { PageReads } from "./run.ts"
 import type { WithServices } from "./services.ts"
 import type { SharedEvent, SharedResults } from "./shared-results.ts"
-import type { Views } from "./views.ts"
 
 /** What a transport passes with each operation. */
 export interface Authenticated extends Pick<Session, "caller" | "confirm" | "countSubscription"> {
@@ -17,14 +16,9 @@ export interface Authenticated extends Pick<Session, "caller" | "confirm" | "cou
 }
 
 /** The context of every resolver: the engine's services, the caller, and the views that this operation has read so far. */
-export interface GraphqlContext extends Omit<WithServices, "caller">, Authenticated {
-  /** The operation as the caller sent it. Yoga adds it. */
-  readonly params?: object
+export interface GraphqlContext extends Omit<WithServices, "caller">, Authenticated, QueuedContext {
   /** That of the caller's scope. */
   readonly capacity: Capacity
-  /** The size that `checkCost` expects of the result. */
-  estimatedBytes?: number
-  readonly views: Views
   /** The typed inputs of the plugins, as the schema of this operation has them. */
   readonly pluginInputs: PluginInputs
   readonly pages: PageReads

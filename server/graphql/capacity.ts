@@ -15,9 +15,9 @@ import { Effect, Semaphore } from "effect"
 import { type ExecutionResult, getOperationAST, GraphQLError, OperationTypeNode } from "graphql"
 import type { Plugin } from "graphql-yoga"
 import { jsonSize } from "../../core/model/json-size.ts"
-import type { Scope } from "../access/caller.ts"
+import type { Caller, Scope } from "../access/caller.ts"
 import { MAX_RESULT_BYTES, tooCostly } from "./budget.ts"
-import type { GraphqlContext } from "./builder.ts"
+import type { Views } from "./views.ts"
 
 /** The room for the results of one scope, in bytes of JSON. */
 const RESULT_ROOM = 125_000_000
@@ -41,6 +41,17 @@ export interface Recipient {
   readonly disconnect: () => void
 }
 
+/** What the capacity needs of an operation's context. */
+export interface QueuedContext {
+  readonly caller: Caller
+  readonly recipient: Recipient
+  readonly views: Views
+  /** The operation as the caller sent it. Yoga adds it. */
+  readonly params?: object
+  /** The size that `checkCost` expects of the result. */
+  estimatedBytes?: number
+}
+
 const overloaded = (): GraphQLError =>
   new GraphQLError("The server is busy with too many other requests of this scope. Try again later.", {
     extensions: { code: "UNAVAILABLE", http: { status: 503, headers: { "retry-after": "5" } } },
@@ -53,7 +64,7 @@ export class Capacity {
   #freeBytes = getHeapStatistics().heap_size_limit / 4
 
   /** Counts a request's memory until the scope closes. One request always fits, because an admin's may be very large. */
-  hold({ params }: GraphqlContext) {
+  hold({ params }: QueuedContext) {
     const take = Effect.suspend(() => {
       if (this.#freeBytes <= 0) return Effect.fail(overloaded())
       const bytes = REQUEST_BYTES.fixed + REQUEST_BYTES.perByte * jsonSize(params, this.#freeBytes)
@@ -66,7 +77,7 @@ export class Capacity {
   /** Takes room as soon as there is some. It fails if the queue is full, or the caller leaves first. */
   readonly #reserve = Effect.fnUntraced(
     { self: this },
-    function* (this: Capacity, context: GraphqlContext, bytes: number) {
+    function* (this: Capacity, context: QueuedContext, bytes: number) {
       if (this.#waiting === 0 && (yield* this.#room.takeIfAvailable(bytes))) return
       if (this.#waiting >= MAX_WAITING) return yield* Effect.fail(overloaded())
       yield* this.hold(context)
@@ -85,7 +96,7 @@ export class Capacity {
   /** Runs a query in its turn, and refuses a result that is too large. */
   readonly query = Effect.fnUntraced(
     { self: this },
-    function* (this: Capacity, context: GraphqlContext, execute: () => Promise<ExecutionResult>) {
+    function* (this: Capacity, context: QueuedContext, execute: () => Promise<ExecutionResult>) {
       const { caller, recipient, estimatedBytes = 0 } = context
       // The public could choose an operation whose estimate is far too low.
       let reserved = caller.scope === "subscribe" ? MAX_RESULT_BYTES : Math.max(estimatedBytes, MIN_RESERVED)
@@ -119,7 +130,7 @@ export const makeCapacities = (): Capacities => ({
 })
 
 /** Runs each query within the capacity of its caller's scope. */
-export const queueQueries: Plugin<GraphqlContext> = {
+export const queueQueries: Plugin<QueuedContext & { readonly capacity: Capacity }> = {
   onExecute: ({ args, executeFn, setExecuteFn }) => {
     if (getOperationAST(args.document, args.operationName)?.operation !== OperationTypeNode.QUERY) return
     const context = args.contextValue

@@ -136,7 +136,7 @@ describe("the queries of a scope", () => {
 it.live.each([
   ["queries that wait", PAGE],
   ["subscriptions", 'subscription { matches(after: "0") { position } }'],
-] as const)("large %s cannot fill the heap", ([_, query]) =>
+] as const)("large %s cannot fill the heap", ([, query]) =>
   Effect.gen(function* () {
     const { url } = yield* start()
     const { answers } = yield* sendAll(url, "subscribe", 60, { unused: "x".repeat(900_000) }, query)

@@ -1,10 +1,11 @@
 /* Batches become smaller when they conflict or time out. */
 import { assert, it } from "@effect/vitest"
-import { Clock, Duration, Effect } from "effect"
+import { Clock, Duration, Effect, Latch } from "effect"
 import { TestClock } from "effect/testing"
 import { Action, EventStore, fromMikroOrm, layerPostgres } from "../../../../core/index.ts"
 import { postgresServer } from "../../../support/postgres-server.ts"
-import { waitUntil } from "../../../support/wait.ts"
+import { nameIn } from "../../../support/postgres.ts"
+import { wait, waitFor, waitUntil } from "../../../support/wait.ts"
 import { Noted, storeBacklog } from "../contract/fixtures.ts"
 import { type Databases, entities, prepare, start } from "../program.ts"
 import { Account, ALICE, banks, BOB } from "./bank.ts"
@@ -37,6 +38,39 @@ it.live.each(["em", "tx"] as const)("a batch that writes through %s is halved af
     assert.strictEqual(attempts, 0)
     assert.deepStrictEqual(yield* sql("select sum(balance)::int as total from accounts"), [{ total: 308 }])
     assert.isTrue(log.some((line) => line.includes("conflicted with other changes")))
+  }),
+)
+
+it.live("the next batch of a backlog is claimed during a quick run, and waits for its end", () =>
+  Effect.gen(function* () {
+    const url = yield* postgres.database
+    const databases: Databases = {
+      name: "runtime",
+      storage: layerPostgres({ url }),
+      store: EventStore.layerRuntime({ entities, prepare }),
+    }
+    const mayEnd = yield* Latch.make()
+    let runs = 0
+    const action = Action.make({
+      name: "book",
+      on: Noted,
+      batch: 8,
+      run: () => (++runs === 5 ? mayEnd.await : Effect.void),
+    })
+    yield* storeBacklog(databases, action, "x".repeat(80))
+    // The clock stands still, so all runs are quick.
+    const clock = yield* TestClock.make()
+    yield* clock.setTime(Date.now())
+    yield* Effect.provideService(start(databases, [action]), Clock.Clock, clock)
+    const inState = (state: string) =>
+      wait(() =>
+        postgres.server.execute(nameIn(url), `select from blockwatcher_action_deliveries where state = '${state}'`),
+      )
+    yield* waitUntil("the fifth run has begun", () => runs === 5)
+    yield* waitFor("two batches are claimed", inState("running"), ({ length }) => length === 16)
+    assert.strictEqual(runs, 5)
+    yield* mayEnd.open
+    yield* waitFor("all have succeeded", inState("succeeded"), ({ length }) => length === 80)
   }),
 )
 

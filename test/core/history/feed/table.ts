@@ -84,13 +84,13 @@ export class FeedTable implements Written {
     database: "sqlite",
     databaseId: 1,
     generation: 0,
-    feedPage: ({ network, monitor, kinds, after, upTo, limit }) =>
+    feedPage: ({ network, monitors, kinds, after, upTo, limit }) =>
       this.#read(() => {
         this.pages++
         this.beforePage()
         return this.#of(network)
           .filter((item) => item.position > after && item.position <= (upTo ?? Number.MAX_SAFE_INTEGER))
-          .filter((item) => kinds.includes(item.kind) && (monitor === undefined || item.monitor === monitor))
+          .filter((item) => kinds.includes(item.kind) && (monitors?.includes(item.monitor) ?? true))
           .slice(0, limit)
       }),
     matchKeys: ({ network, after, upTo }, limit, monitors) =>
