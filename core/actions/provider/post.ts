@@ -1,3 +1,4 @@
+import { subscribe } from "node:diagnostics_channel"
 import { Effect, Predicate, Redacted, Result, Schema } from "effect"
 import { type Problem, problemsText, under } from "../../model/problem.ts"
 import { type OptionKeys, unknownOptions } from "../../plugin/config/unknown-options.ts"
@@ -70,14 +71,12 @@ const MAX_RESPONSE_BYTES = 1_000_000
 /** A plain word in a URL's path, which is not masked. Such words also occur in error codes, which actions compare. */
 const PATH_WORD = /^[a-z_-]{1,15}$/
 
+/** The errors with which `fetch` has failed to connect, including those of a TLS handshake or a proxy's tunnel. */
+const connectErrors = new WeakSet<object>()
+subscribe("undici:client:connectError", (message) => void connectErrors.add((message as { error: Error }).error))
+
 const neverConnected = (error: unknown): boolean =>
-  causeChain(error).some(
-    (link) =>
-      Predicate.isObject(link) &&
-      (link["syscall"] === "connect" ||
-        link["syscall"] === "getaddrinfo" ||
-        link["code"] === "UND_ERR_CONNECT_TIMEOUT"),
-  )
+  causeChain(error).some((link) => Predicate.isObject(link) && connectErrors.has(link))
 
 const readText = async ({ body }: Response): Promise<string> => {
   const chunks: Array<Uint8Array> = []
