@@ -12,6 +12,7 @@ import { type Connection, type Session, sessionOn } from "./connection.ts"
 import { QueryFailed, queryFailed } from "./error.ts"
 import { describeLoss, recoverFrom } from "./lost-commits.ts"
 import type { NativeClient, NativePool } from "./native.ts"
+import { rowsAsLogin } from "./as-login.ts"
 import { runQueries } from "./queries/runner.ts"
 import { MARKED_SESSIONS, SCHEMA_OID } from "./schema.ts"
 import { clientOptions, SETTINGS } from "./session.ts"
@@ -20,10 +21,10 @@ const CHECK_EVERY_MS = 1_000
 
 /**
  * Ends the sessions of other servers, which must not read the renumbered rows before they know the generation. Those of
- * other roles learn it by polling.
+ * other logins learn it by polling.
  */
-const END_SESSIONS = `SELECT pg_terminate_backend(pid) FROM pg_stat_activity
-  WHERE usename = session_user AND pid IN (${MARKED_SESSIONS} AND objid = ${SCHEMA_OID})`
+const endSessionsIn = (schemaOid: number) => `SELECT pg_terminate_backend(pid) FROM pg_stat_activity
+  WHERE usename = session_user AND pid IN (${MARKED_SESSIONS} AND objid = ${schemaOid})`
 
 /**
  * Selects the counters, and a last row that changes with a restart or failover of the server, and if the database or
@@ -116,7 +117,8 @@ export const makeFailover = Effect.gen(function* () {
       )
       const now = yield* Clock.currentTimeMillis
       const generation = Math.max(generationAt(now), identity!.generation + 1)
-      yield* session.say(END_SESSIONS)
+      const [schema] = yield* session.say<[number]>(`SELECT ${SCHEMA_OID}`)
+      yield* Effect.tryPromise({ try: () => rowsAsLogin(client, endSessionsIn(schema![0])), catch: queryFailed })
       yield* runQueries(session, recoverFrom(loss, counters, generation, now))
       yield* session.say("COMMIT")
       yield* inspect(session)

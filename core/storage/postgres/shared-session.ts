@@ -6,6 +6,7 @@
 import { AsyncLocalStorage } from "node:async_hooks"
 import { codeOf } from "../error.ts"
 import { Silence } from "./error.ts"
+import { rowsAsLogin } from "./as-login.ts"
 import type { NativeClient, NativePool, NativeResult } from "./native.ts"
 
 type Query = (...args: ReadonlyArray<unknown>) => ReturnType<NativeClient["query"]>
@@ -41,6 +42,7 @@ const isWorking = async (Client: NativePool["Client"], options: object, session:
   probe.on("error", () => {})
   try {
     await probe.connect()
+    await probe.query({ text: "SET ROLE NONE" })
     return ((await probe.query({ text: WORKING, values: [session] })) as NativeResult).rows.length > 0
   } catch (error) {
     // A full server is alive, and the next probe may get in.
@@ -84,6 +86,5 @@ export const watchForSilence = async (client: NativeClient, silenceMs: number, p
     if (session !== undefined && (await isWorking(Client, probeOptions, session))) doubtedAt = undefined
   })
   stream.setTimeout(silenceMs / 2)
-  const { rows } = (await client.query({ text: OWN_SESSION })) as NativeResult
-  session = (rows[0] as { readonly id: string }).id
+  session = (await rowsAsLogin<[string]>(client, OWN_SESSION))[0]![0]
 }

@@ -1,6 +1,5 @@
 /* A database that is slow is waited for. One that is gone or read-only is replaced, and no answer of a bank is lost. */
-import { Socket } from "node:net"
-import { assert, it, vi } from "@effect/vitest"
+import { assert, it } from "@effect/vitest"
 import { MikroORM } from "@mikro-orm/postgresql"
 import { Effect, Schema } from "effect"
 import { Action, EventStore, fromPg, layerSqlite, Provider } from "../../../../core/index.ts"
@@ -9,22 +8,12 @@ import { newPool } from "../../../support/pool.ts"
 import { postgresServer } from "../../../support/postgres-server.ts"
 import { nameIn } from "../../../support/postgres.ts"
 import { wait, waitFor } from "../../../support/wait.ts"
+import { hurrySockets } from "../../storage/postgres/hurry.ts"
 import { proxy } from "../../storage/postgres/proxy.ts"
 import { AT_ONCE, Noted } from "../contract/fixtures.ts"
 import { Credit, type Databases, entities, prepare, start } from "../program.ts"
 
 const postgres = postgresServer()
-
-/** Shortens the limit of 10 s on silence to 3 s. */
-const hurrySockets = Effect.acquireRelease(
-  Effect.sync(() => {
-    const { setTimeout } = Socket.prototype
-    return vi.spyOn(Socket.prototype, "setTimeout").mockImplementation(function (this: Socket, ms, onTimeout) {
-      return setTimeout.call(this, ms * 0.3, onTimeout)
-    })
-  }),
-  (spy) => Effect.sync(() => spy.mockRestore()),
-)
 
 const SLOW = "select pg_sleep(3.5)"
 

@@ -36,11 +36,12 @@ const [ALICE, BOB] = [3, 4]
 /** Each block pays both customers. A fork pays other amounts. */
 const paying = (amount: number) => (block: number) => [ALICE, BOB].map((to) => transfer(1, 2, to, amount + block))
 
-/** A primary with a replica, and a ledger of the customers in a list, at first only Alice. The role is no superuser. */
+/** A primary with a replica, and a ledger of the customers in a list, at first only Alice. The login is no superuser, and uses `SET ROLE`. */
 const makeReplicatedLedger = Effect.gen(function* () {
   const primary = yield* postgres
   const admin = (statement: string, server = primary) => Effect.promise(() => server.execute("postgres", statement))
-  yield* admin("create role app login; grant create on schema public to app")
+  yield* admin(`create role owner; grant create on schema public to owner;
+    create role app login in role owner; alter role app set role owner`)
   const url = primary.url("postgres").replace("//postgres:", "//app:")
   const replica = yield* Effect.acquireRelease(
     Effect.promise(() => primary.replica()),

@@ -1,11 +1,13 @@
 import { inspect } from "node:util"
 import { assert, describe, it } from "@effect/vitest"
-import { Effect, Redacted } from "effect"
+import { Effect, Layer, Redacted } from "effect"
+import { Blockwatcher } from "../../../../core/index.ts"
 import { DatabaseTooNew, DatabaseUnusable } from "../../../../core/storage/open-error.ts"
 import { layerPostgres } from "../../../../core/storage/postgres/layer.ts"
 import { open } from "../../../../core/storage/postgres/open.ts"
 import { Storage } from "../../../../core/storage/storage.ts"
 import { nameIn, POSTGRES_PASSWORD } from "../../../support/postgres.ts"
+import { temporaryFolder, writeFiles } from "../../../support/process.ts"
 import { at, batch, lease, match } from "../builders.ts"
 import { downgrade } from "../downgrade.ts"
 import { describedTables } from "../entities.ts"
@@ -17,6 +19,22 @@ const use = <A, E>(url: string, body: (storage: Storage["Service"]) => Effect.Ef
   Storage.use(body).pipe(Effect.provide(layerPostgres({ url }), { local: true }))
 
 describe("opening a database", () => {
+  it.live("does not time out while the process is busy with loading its plugins", () =>
+    Effect.gen(function* () {
+      const folder = yield* temporaryFolder
+      const busy = "for (const end = Date.now() + 5500; Date.now() < end; );"
+      yield* writeFiles(folder, {
+        "slow.js": `import { SinkPlugin } from "blockwatcher/plugin"
+import { Schema } from "effect"
+${busy}
+export default SinkPlugin.make({ name: "slow", config: Schema.Struct({}), make: () => ({ deliver: async () => {} }) })`,
+        "package.json": { type: "module" },
+      })
+      const url = yield* postgres.database
+      yield* Layer.build(Blockwatcher.layer({ storage: layerPostgres({ url }), pluginDirectories: [folder] }))
+    }),
+  )
+
   it.effect("makes its tables once, and finds what stands in them again", () =>
     Effect.gen(function* () {
       const url = yield* postgres.database
