@@ -121,7 +121,7 @@ export const makeEmitter = (parts: FollowerParts) => {
    * because the runtime would take it for a proof, and only warn if the factory changed its event later.
    */
   const reportPastDecoding = Effect.fnUntraced(function* (decoding: Decoding, routing: Routing, head: number) {
-    const { interest: factoryKey, ...found } = decoding
+    const { interest: factoryKey, ...found } = routing.signatures.unlessRepaired(decoding)
     const key = `${factoryKey} ${found.subject}`
     if (found.problem !== null) undecodedPast.add(key)
     if (!undecodedPast.has(key)) return

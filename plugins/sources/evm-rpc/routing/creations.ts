@@ -17,8 +17,7 @@ const undecodableCreations = Metric.counter("blockwatcher_undecodable_creations_
  * Counts and logs the creation events that name no contract, because each may leave a contract unwatched.
  *
  * This raises no fault. `SignatureCheck` does, for a creation event that does not decode, in a new block or in the
- * factory's past: `selector_failing` until one of that factory's decodes, and `monitor_warning` afterward. It does not
- * report a zero address, or a log with as many topics as an earlier one that decoded.
+ * factory's past. It does not report a zero address.
  *
  * @param factories the addresses that may have emitted them
  */

@@ -79,6 +79,16 @@ const askedOf = (
   return creations === null ? asked : [...asked, ...creations.listed]
 }
 
+/**
+ * Asks for all of a factory's announcements, whatever its `args`. A node would leave out those of another form, whose
+ * topics are elsewhere, and nobody would learn that their contracts are not watched.
+ */
+const asRequested = (listed: ListedEvent): ListedEvent => {
+  const { event } = listed
+  if (event.isAnnouncement !== true) return listed
+  return { ...listed, event: { ...event, filter: event.filter.map((values, i) => (i === 0 ? values : null)) } }
+}
+
 /** The log interests of one version, with filters for the children that were known when it was built. */
 export class LogRouting {
   /** Whether a monitor of the network reports payments, so that `trust_logs` does not apply. */
@@ -91,7 +101,7 @@ export class LogRouting {
   readonly #had: ReadonlyMap<Children, { readonly addresses: ReadonlySet<string> | null; readonly changes: number }>
   #expectations: LogExpectations | undefined = undefined
 
-  constructor(compiled: Compiled, asked: ReadonlyArray<ListedEvent>, filters = filtersOf(asked)) {
+  constructor(compiled: Compiled, asked: ReadonlyArray<ListedEvent>, filters = filtersOf(asked.map(asRequested))) {
     this.hasPayments = compiled.hasPayments
     this.#compiled = compiled
     this.#asked = asked

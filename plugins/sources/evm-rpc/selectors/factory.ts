@@ -103,7 +103,7 @@ export const readFactory = (
   const wrong: Array<Problem> = []
   const addresses = readAddresses("address", factory.address, wrong) ?? []
   const [item] = readItems("event", factory, wrong)
-  const event = item === undefined ? null : readEvent(item, args, wrong)
+  const event = item === undefined ? null : { ...readEvent(item, args, wrong), isAnnouncement: true as const }
   if (event !== null) {
     if (event.topic0 === null)
       wrong.push({

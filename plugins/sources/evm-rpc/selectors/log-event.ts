@@ -19,6 +19,8 @@ export interface WatchedEvent {
   readonly lists: ReadonlyArray<TopicList>
   /** The indexed strings and bytes whose required value looks like a hash already. */
   readonly hashedTwice: ReadonlyArray<string>
+  /** Set if a factory announces contracts with it. One that does not decode leaves a contract unwatched for good. */
+  readonly isAnnouncement?: true
 }
 
 /** The most topics of a log. The first is the signature's hash, unless the event is anonymous. */

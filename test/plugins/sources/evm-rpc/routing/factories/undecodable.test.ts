@@ -15,8 +15,8 @@ const { topics, data } = created(20)
 const ofOtherForm = { ...created(20), topics: topics.slice(0, 2), data: topics[2]! + data.slice(2) }
 
 /** A monitor of each kind that can name a factory. */
-const monitorsOf = (event: string) => {
-  const from = { factory: { ...factory, event, start: 1 } }
+const monitorsOf = (event: string, more = {}) => {
+  const from = { factory: { ...factory, event, start: 1, ...more } }
   return [
     monitor("call", { kind: "call", function: "function f()", address: from }),
     monitor("event", ofChildren(from.factory)),
@@ -25,11 +25,11 @@ const monitorsOf = (event: string) => {
 }
 
 /** Runs monitors on a network whose first block is the chain's next. */
-const setUp = Effect.fnUntraced(function* (chain: SimulatedChain, event = CREATED) {
+const setUp = Effect.fnUntraced(function* (chain: SimulatedChain, event = CREATED, more = {}) {
   const config = { url: (yield* simulatedNode(chain)).url, start: chain.head.number + 1 }
   const path = yield* databaseFile
   return Effect.gen(function* () {
-    const running = yield* watch(config, monitorsOf(event), { path })
+    const running = yield* watch(config, monitorsOf(event, more), { path })
     const read = (...logs: ReadonlyArray<LogSpec>) => running.reach(chain.mine(1, logs).head.number)
     const errors = Effect.map(running.resources.monitors, (all) => all.map(({ error }) => error ?? ""))
     yield* read()
@@ -61,21 +61,46 @@ describe("an announcement that does not decode", () => {
       }),
     )
 
-  it.live("is an error if it follows a valid past, until the next announcement decodes", () =>
+  for (const [what, log] of [
+    ["has another form", ofOtherForm],
+    ["lacks its data", { ...created(20), data: "0x" }],
+  ] as const) {
+    it.live(`stays an error if it ${what}, although others decode`, () =>
+      Effect.gen(function* () {
+        const start = yield* setUp(new SimulatedChain().mine(1, [created(21)]).mine(200))
+        yield* Effect.scoped(Effect.flatMap(start, ({ read }) => read(created(22), log, created(23))))
+        const { read, errors } = yield* start
+        yield* read(created(24))
+        assertAllInclude(yield* errors, "do not decode")
+      }),
+    )
+
+    it.live(`is an error if it ${what} in the past, between others that decode`, () =>
+      Effect.gen(function* () {
+        const { errors } = yield* yield* setUp(new SimulatedChain().mine(1, [created(21), log, created(22)]).mine(200))
+        assertAllInclude(yield* errors, "do not decode")
+      }),
+    )
+  }
+
+  it.live.each(["in the past", "later"])("is an error %s, although it does not pass the factory's args", (when) =>
     Effect.gen(function* () {
-      const { read, errors } = yield* yield* setUp(new SimulatedChain().mine(1, [created(21)]).mine(200))
-      yield* read(ofOtherForm)
+      const chain = new SimulatedChain().mine(1, when === "later" ? [] : [ofOtherForm]).mine(1200)
+      const { read, errors } = yield* yield* setUp(chain, CREATED, { args: { fee: BigInt(topics[2]!).toString() } })
+      yield* read(created(21))
+      if (when === "later") yield* read(ofOtherForm)
       assertAllInclude(yield* errors, "do not decode")
-      yield* read(created(22))
-      assert.deepStrictEqual(yield* errors, ["", "", ""])
     }),
   )
 
-  it.live("is no error for a factory that has since announced in the selector's form", () =>
+  it.live("is repaired by a monitor for the other form", () =>
     Effect.gen(function* () {
       const start = yield* setUp(new SimulatedChain().mine(1, [ofOtherForm, created(21)]).mine(200))
-      const { errors } = yield* start
-      assert.deepStrictEqual(yield* errors, ["", "", ""])
+      const { resources, read, errors, events } = yield* start
+      yield* resources.putMonitor(monitor("other", ofChildren({ event: MISPLACED, start: 1 })))
+      yield* waitFor("the errors end", Effect.andThen(Effect.suspend(read), errors), (all) => all.join("") === "")
+      yield* read(moved(20), moved(21))
+      assert.deepStrictEqual([events("other").length, events("event").length], [1, 1])
     }),
   )
 
