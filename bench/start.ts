@@ -1,14 +1,17 @@
 /*
- * The CPU time that a new process takes to import the runtime, until `serve` is up, until the demo's first line, or to
- * run `status`.
+ * The CPU time that a new process takes to import the runtime, until `serve` is up, until a program's first match,
+ * until the demo's first line, or to run `status`.
  */
 import { execFileSync, spawn } from "node:child_process"
 import { once } from "node:events"
-import { cpSync, mkdtempSync, readFileSync, symlinkSync } from "node:fs"
+import { cpSync, mkdtempSync, readFileSync, symlinkSync, writeFileSync } from "node:fs"
 import { dirname, join, resolve } from "node:path"
 import { createInterface } from "node:readline"
 import { pathToFileURL } from "node:url"
+import { TRANSFER } from "../server/devnet/simulated/transfer.ts"
 import { freePort } from "../test/support/free-port.ts"
+import { CHAIN_ID, TOKEN } from "./generated-chain.ts"
+import { serveChain } from "./processes.ts"
 
 /** Makes a process answer each message with the CPU time of all its threads. */
 const REPORTER = "data:text/javascript,process.on('message', () => process.send(process.cpuUsage()))"
@@ -44,6 +47,26 @@ const serving = (root: string, database: string): Promise<number> =>
     BLOCKWATCHER_DATABASE_URL: `sqlite:${database}`,
     NODE_COMPILE_CACHE: join(dirname(database), "compile-cache"),
   })
+
+const FIRST_MATCH = `import { Blockwatcher, layerSqlite } from "blockwatcher"
+import evmRpc, { evmEvent } from "blockwatcher/plugins/evm-rpc"
+
+const [url, path] = process.argv.slice(2)
+const transfers = evmEvent({ id: "transfers", network: "chain", address: "${TOKEN}", event: "${TRANSFER}", sinks: [] })
+const config = { chain_id: ${CHAIN_ID}, url, confirmations: 0, start: 1 }
+const runtime = await Blockwatcher.start({
+  storage: layerSqlite({ path }),
+  plugins: [evmRpc],
+  resources: { networks: [{ id: "chain", module: "evm-rpc", config }], monitors: [transfers] },
+})
+for await (const _ of runtime.feed.stream(transfers, { from: "beginning" })) console.log("it is up")`
+
+/** A program with a new database, until its first match. */
+const untilFirstMatch = async (root: string, database: string): Promise<number> => {
+  const chain = await serveChain({ blocks: 1, logsPerBlock: 1 })
+  writeFileSync(join(root, "first-match.js"), FIRST_MATCH)
+  return cpuMsUntilUp(["first-match.js", chain.url, database], root).finally(chain.stop)
+}
 
 /** Makes a process print its CPU time in place of its first line, and exit. A message would wait for the imports. */
 const FIRST_LINE_REPORTER = `data:text/javascript,console.log = () => {
@@ -135,6 +158,7 @@ export const startWorkloads: Record<string, (checkout: string, database: string)
     return serving(checkout, database)
   },
   "start-compiled": (checkout, database) => restarting(compiled(checkout, database), database),
+  "first-match-compiled": (checkout, database) => untilFirstMatch(compiled(checkout, database), database),
   "first-line": untilFirstLine,
   "first-line-compiled": (checkout, database) => untilFirstLine(compiled(checkout, database), database),
   status,

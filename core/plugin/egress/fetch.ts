@@ -1,7 +1,9 @@
 /* The standard `fetch`, on requests that obey the egress policy. */
-import { STATUS_CODES } from "node:http"
 import { Effect } from "effect"
 import { type HttpFailure, type HttpRequest, type HttpResponse, parseHttpUrl } from "./http.ts"
+
+// An import of node:http would also load Node's own copy of undici, which takes about 40 ms.
+const { STATUS_CODES } = process.getBuiltinModule("node:http")
 
 /** The largest body of a response, as for the `fetch` of a plugin's function. */
 const MAX_BYTES = 5_000_000
@@ -61,7 +63,7 @@ export const fetchWith = async (
   let request: Outgoing = {
     method: given.method as HttpRequest["method"],
     url,
-    headers: { accept: "*/*", "user-agent": "blockwatcher", ...Object.fromEntries(given.headers) },
+    headers: { accept: "*/*", ...Object.fromEntries(given.headers) },
     ...(given.body !== null && { body: new Uint8Array(await given.arrayBuffer()) }),
     maxBytes: MAX_BYTES,
     overflow: "fail",

@@ -67,3 +67,9 @@ export const withoutBrackets = (host: string): string => host.replace(/^\[(.*)\]
 export const isSecure = ({ protocol }: Pick<URL, "protocol">): boolean => protocol === "https:" || protocol === "wss:"
 
 export const portOf = (url: Pick<URL, "protocol" | "port">): number => Number(url.port) || (isSecure(url) ? 443 : 80)
+
+/** Adds a `User-Agent` unless the headers have one. The firewalls of some providers refuse a request without it. */
+export const withUserAgent = (headers: Readonly<Record<string, string>>): Readonly<Record<string, string>> =>
+  Object.keys(headers).some((name) => name.toLowerCase() === "user-agent")
+    ? headers
+    : { "user-agent": "blockwatcher", ...headers }

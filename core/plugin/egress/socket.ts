@@ -2,7 +2,7 @@ import type { Duplex } from "node:stream"
 import { Agent, type buildConnector, type Dispatcher, ping, WebSocket } from "undici"
 import { Cause, Effect, Queue, type Scope } from "effect"
 import { failureOf } from "./dial.ts"
-import { HttpFailure } from "./http.ts"
+import { HttpFailure, withUserAgent } from "./http.ts"
 
 /** A WebSocket to open, with its limits. */
 export interface SocketRequest {
@@ -78,7 +78,7 @@ class Connection {
           }),
         ),
     )
-    this.#socket = new WebSocket(request.url, { dispatcher, headers: { ...request.headers } })
+    this.#socket = new WebSocket(request.url, { dispatcher, headers: withUserAgent(request.headers) })
     this.#socket.addEventListener("open", () => this.opened.resolve(null))
     this.#socket.addEventListener("message", ({ data }) => {
       if (typeof data === "string" && !Queue.offerUnsafe(this.messages, data))

@@ -101,7 +101,6 @@ export const makeClient = Effect.fnUntraced(function* (options: {
       method,
       url,
       headers: {
-        "user-agent": "blockwatcher",
         ...(json === undefined ? {} : { "content-type": "application/json; charset=utf-8" }),
         ...(form && { "content-type": "application/x-www-form-urlencoded" }),
         ...headers,

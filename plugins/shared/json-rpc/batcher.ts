@@ -5,6 +5,7 @@
  * rate limit or an outage. So the batcher finds the cause by experiment. It sends one request at a time for each list:
  *
  * 1. It sends as many unanswered calls as the learned batch limit and the rate limit allow, and keeps the final answers.
+ *    A call is repeated if the node denies a block that it probably has.
  * 2. If a node that was up serves none of them, as in a brief outage, the request is repeated as it is (`REPEAT_AFTER_MS`).
  * 3. If some or all calls of a batch have failed and a retry may help, the first of them is sent alone, as a *probe*:
  *
@@ -30,6 +31,9 @@ import type { Answer, Call, Dialect, Transport, Unread } from "./transport.ts"
 
 const MAX_BATCH = 100
 
+/** How often a denied call is repeated: at first, and once the node has served one that it had denied. */
+const DENIAL_REPEATS = { trusted: 1, unreliable: 3 }
+
 /** Concurrent requests for one list of calls, where a node takes no batches. */
 const SINGLE_CALLS_AT_ONCE = 4
 
@@ -49,6 +53,8 @@ const SLOW_FAILURE_MS = 5000
 interface Slot {
   readonly call: Call
   answer: Answer | null
+  /** How often the call was repeated because the node had denied what it probably has. */
+  denials: number
 }
 
 /** The state of one list of calls. */
@@ -119,11 +125,15 @@ export class Batcher {
   /** The last error that a probe has shown to be the call's own. Until the given time, it needs no further probe. */
   #confirmedError = { callKey: "", words: "", until: 0 }
 
+  readonly #isDoubtfulDenial: ((call: Call, answer: Answer) => boolean) | undefined
+  #denialRepeats = DENIAL_REPEATS.trusted
+
   constructor(send: Transport["send"], rate: RateLimit, isOnlyNode: boolean, dialect: Dialect) {
     this.#send = send
     this.#rate = rate
     this.#isOnlyNode = isOnlyNode
     this.#dialect = dialect
+    this.#isDoubtfulDenial = dialect.makeDenialCheck?.()
     this.#maxBatch = dialect.maxBatch ?? MAX_BATCH
     const askTrivialCall = rate.take(1).pipe(
       Effect.flatMap(() => Effect.flatten(send([dialect.trivialCall]))),
@@ -160,7 +170,7 @@ export class Batcher {
     return Effect.suspend(() => {
       if (calls.length === 0) return Effect.succeed(Effect.succeed([]))
       const job: Job = {
-        slots: calls.map((call): Slot => ({ call, answer: null })),
+        slots: calls.map((call): Slot => ({ call, answer: null, denials: 0 })),
         size: this.#maxBatch,
         failedBatch: null,
         sizeRefusal: null,
@@ -228,6 +238,7 @@ export class Batcher {
 
     if (slots.length === 1) {
       const answer = yield* this.#unnamedQuota.check(firstSlot.call, answers[0]!, now)
+      if (this.#repeatsDenial(firstSlot, answer)) return
       return this.#readSingle(job, firstSlot, answer, now)
     }
 
@@ -237,6 +248,14 @@ export class Batcher {
     const failures = this.#keepFinalAnswers(slots, answers, now)
     if (failures.size > 0) this.#prepareProbe(job, slots, { size: slots.length, served, failures, failedAsWhole }, now)
   })
+
+  /** Whether a call is sent again because the node has denied what it probably has. */
+  #repeatsDenial(slot: Slot, answer: Answer): boolean {
+    if (this.#isDoubtfulDenial?.(slot.call, answer)) return slot.denials++ < this.#denialRepeats
+    const isServed = Result.isSuccess(answer) && answer.success !== null
+    if (isServed && slot.denials > 0) this.#denialRepeats = DENIAL_REPEATS.unreliable
+    return false
+  }
 
   /** Notes that the node has served at least one call of a request. */
   #noteServed(job: Job, slots: ReadonlyArray<Slot>, served: number): void {
@@ -316,8 +335,9 @@ export class Batcher {
       const isInDoubt = Result.isFailure(answer) && !this.#isOwnError(answer.failure, slot.call, index, lastServed, now)
       if (isInDoubt) failures.set(slot, answer.failure)
 
+      const isDenied = this.#repeatsDenial(slot, answer)
       const isInOrder = resentMethods.size === 0 || (resentMethods.size === 1 && resentMethods.has(method))
-      if (isInOrder && !isInDoubt) slot.answer = answer
+      if (isInOrder && !isInDoubt && !isDenied) slot.answer = answer
       else resentMethods.add(method)
     }
     return failures

@@ -16,8 +16,8 @@ const Login = Schema.String.check(
 )
 
 /**
- * The keys that `connectNodes` reads. Check the struct with `hasNodeUrl`, and declare `NODE_SECRETS` as sensitive. All
- * nodes get `headers`, and `login` unless their URL has one.
+ * The keys that `connectNodes` reads. Check the struct with `hasNodeUrl`, and declare `NODE_SECRETS` as sensitive.
+ * Nodes get `headers`, and `login` unless their URL has one. If they are on several hosts, only `credential_hosts` do.
  */
 export const nodeFields = {
   url: Schema.optionalKey(urlOrReference(HTTP)).annotateKey({
@@ -30,8 +30,11 @@ export const nodeFields = {
     description: "user:password for every URL without a login, or a secret reference such as a node's cookie file.",
   }),
   headers: Schema.optionalKey(headersSchema(["content-type", "accept", "accept-encoding"])).annotateKey({
+    description: "HTTP headers for the nodes, such as one with an API key. A value may be a secret reference.",
+  }),
+  credential_hosts: Schema.optionalKey(Schema.NonEmptyArray(Schema.NonEmptyString)).annotateKey({
     description:
-      "HTTP headers to send to every node, even if the nodes belong to different providers. A value may be a secret reference.",
+      "The host names that get login and headers. It is required if the nodes are on several hosts, so that one provider never gets another's key.",
   }),
   timeout_ms: Schema.optionalKey(between(100, 600_000)).annotateKey({
     description: "The longest wait for a node's answer, in ms; 30000 by default.",

@@ -1,5 +1,5 @@
 import { unescape } from "node:querystring"
-import { Effect, Redacted, Schema } from "effect"
+import { Effect, Redacted, Result, Schema } from "effect"
 import {
   fieldProblems,
   isHeaderValue,
@@ -69,6 +69,7 @@ export interface NodeConfig {
   readonly urls?: ReadonlyArray<string>
   readonly login?: string
   readonly headers?: Readonly<Record<string, string>>
+  readonly credential_hosts?: ReadonlyArray<string>
   readonly timeout_ms?: number
   readonly requests_per_second?: number
 }
@@ -83,7 +84,7 @@ export const listUrls = (config: NodeConfig): ReadonlyArray<readonly [path: stri
 
 const basic = (login: string) => ({ authorization: `Basic ${Buffer.from(login).toString("base64")}` })
 
-/** Resolves `login` and `headers`, which all nodes get. */
+/** Resolves `login` and `headers`. */
 const resolveHeaders = Effect.fnUntraced(function* ({ login, headers = {} }: NodeConfig) {
   const named = yield* Effect.forEach(Object.entries(headers), ([name, text]) =>
     resolveField(`headers.${name}`, text, (value) =>
@@ -103,36 +104,62 @@ const resolveHeaders = Effect.fnUntraced(function* ({ login, headers = {} }: Nod
 const lacksLogin = ({ url }: Endpoint): boolean =>
   !("authorization" in separateCredentials(Redacted.value(url)).headers)
 
+const refuse = (message: string) => Result.fail({ path: "credential_hosts", message })
+
+const hostOf = ({ url }: Endpoint): string => Redacted.value(url).hostname
+
 /**
- * Logs a warning if several hosts get the network's login or headers. Only the operator knows whether the hosts belong
- * to one provider.
+ * The hosts that get the network's `login` and `headers`. Only the operator knows whether several hosts belong to one
+ * provider, so they must be listed.
  */
-const warnOfSharing = (key: string, receivers: ReadonlyArray<Endpoint>): Effect.Effect<void> => {
-  if (new Set(receivers.map(({ url }) => Redacted.value(url).hostname)).size < 2) return Effect.void
+const credentialHosts = (
+  { login, headers = {}, credential_hosts: listed }: NodeConfig,
+  endpoints: ReadonlyArray<Endpoint>,
+): Result.Result<ReadonlySet<string>, Problem> => {
+  if (listed !== undefined) {
+    const hosts = new Set(listed.map((host) => host.trim().toLowerCase()))
+    return endpoints.some((endpoint) => hosts.has(hostOf(endpoint)))
+      ? Result.succeed(hosts)
+      : refuse("it names none of the nodes' hosts; write each as in its URL, without the port, such as rpc.example.com")
+  }
+  const hasHeaders = Object.keys(headers).length > 0
+  const receivers = endpoints.filter((endpoint) => hasHeaders || (login !== undefined && lacksLogin(endpoint)))
+  const hosts = new Set(receivers.map(hostOf))
+  if (hosts.size <= 1) return Result.succeed(hosts)
   const labels = receivers.map(({ label }) => label).join(", ")
-  return Effect.logWarning(
-    `several hosts get the network's ${key}: ${labels}. If one of them must not see a key or password, put that in the URL of its own node`,
+  return refuse(
+    `is missing, and the nodes are on several hosts (${labels}); list the host names that may get the network's ${hasHeaders ? "headers" : "login"}`,
   )
 }
 
-/** Resolves the nodes of a config, in order of preference. Fails with all problems at once. */
-export const resolveNodes = Effect.fnUntraced(function* (
-  config: NodeConfig,
-): Effect.fn.Return<ReadonlyArray<Endpoint>, PluginRefused, Secrets> {
-  const [endpoints, wrong] = yield* Effect.partition(listUrls(config), ([path, text]) =>
-    resolveEndpoint(path, text, HTTP),
+/** The addresses of a network's nodes. */
+export interface Endpoints {
+  /** The nodes, in order of preference. */
+  readonly nodes: ReadonlyArray<Endpoint>
+  /** The WebSocket that announces news; null without `ws_url`. */
+  readonly socket: Endpoint | null
+}
+
+/** Resolves the nodes of a config, and its `ws_url`. Fails with all problems at once. */
+export const resolveEndpoints = Effect.fnUntraced(function* (
+  config: NodeConfig & { readonly ws_url?: string },
+): Effect.fn.Return<Endpoints, PluginRefused, Secrets> {
+  const [nodes, wrong] = yield* Effect.partition(listUrls(config), ([path, text]) => resolveEndpoint(path, text, HTTP))
+  const [[socket], wrongSocket] = yield* Effect.partition(config.ws_url === undefined ? [] : [config.ws_url], (text) =>
+    resolveEndpoint("ws_url", text, WEB_SOCKET),
   )
   const headers = yield* resolveHeaders(config)
-  const problems = [...wrong, ...headers.problems]
+  const problems = [...wrong, ...wrongSocket, ...headers.problems]
   if (problems.length > 0) return yield* PluginRefused.of(problems)
-  if (Object.keys(config.headers ?? {}).length > 0) yield* warnOfSharing("headers", endpoints)
-  if (config.login !== undefined) yield* warnOfSharing("login", endpoints.filter(lacksLogin))
-  return endpoints.map((endpoint): Endpoint => ({
+  const hosts = credentialHosts(config, nodes)
+  if (Result.isFailure(hosts)) return yield* PluginRefused.of([hosts.failure])
+  const complete = (endpoint: Endpoint): Endpoint => ({
     ...endpoint,
     secrets: [...endpoint.secrets, ...headers.secrets],
-    headers: Redacted.make(headers.values),
-    ...(config.timeout_ms === undefined ? {} : { timeoutMs: config.timeout_ms }),
-  }))
+    ...(hosts.success.has(hostOf(endpoint)) && { headers: Redacted.make(headers.values) }),
+    ...(config.timeout_ms !== undefined && { timeoutMs: config.timeout_ms }),
+  })
+  return { nodes: nodes.map(complete), socket: socket === undefined ? null : complete(socket) }
 })
 
 /** A URL without its user and password, and the header that carries them instead. */
@@ -143,4 +170,10 @@ export const separateCredentials = (
   const user = `${unescape(url.username)}:${unescape(url.password)}`
   url.username = url.password = ""
   return { url, headers: user === ":" ? {} : basic(user) }
+}
+
+/** Where a node's requests go, and the headers that authenticate them. */
+export const addressOf = (endpoint: Endpoint): ReturnType<typeof separateCredentials> => {
+  const { url, headers } = separateCredentials(Redacted.value(endpoint.url))
+  return { url, headers: { ...(endpoint.headers && Redacted.value(endpoint.headers)), ...headers } }
 }

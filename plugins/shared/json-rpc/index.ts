@@ -7,10 +7,12 @@ export { retryRpc, SOONEST_CHECK_MS, waitAfter, waitToCheckAgain } from "./backo
 export { makeClients } from "./client.ts"
 export { between, orElse } from "./config.ts"
 export {
+  addressOf,
   type Endpoint,
   HTTP,
   listUrls,
   resolveEndpoint,
+  resolveEndpoints,
   separateCredentials,
   urlOrReference,
   WEB_SOCKET,

@@ -11,7 +11,7 @@ import {
 } from "../../../core/plugin/index.ts"
 import { retryRpc } from "./backoff.ts"
 import { makeClients } from "./client.ts"
-import { type NodeConfig, resolveNodes } from "./endpoints.ts"
+import { type NodeConfig, resolveEndpoints } from "./endpoints.ts"
 import { type RpcFailure, unavailable } from "./errors.ts"
 import { type ChainCheck, forgetFork, makeNodes, type Nodes, OnSlowFailover } from "./nodes.ts"
 import type { Dialect } from "./transport.ts"
@@ -22,7 +22,7 @@ export const connectNodes = Effect.fnUntraced(function* (
   dialect: Dialect,
   chain: ChainCheck,
 ): Effect.fn.Return<Nodes, PluginRefused, Egress | Secrets | Scope.Scope> {
-  const endpoints = yield* resolveNodes(config)
+  const { nodes: endpoints } = yield* resolveEndpoints(config)
   const clients = makeClients(yield* Egress, endpoints, dialect, config.requests_per_second, yield* SpareRequests)
   return yield* makeNodes(clients, chain, (node) => node)
 })

@@ -11,7 +11,7 @@
  * succeeds, call 7 fails with the classified error, and call 8 fails as "malformed". An error without an id would count
  * for call 8.
  */
-import { Clock, Effect, Predicate, Redacted, Result } from "effect"
+import { Clock, Effect, Predicate, Result } from "effect"
 import {
   type Egress,
   excerpt,
@@ -24,7 +24,7 @@ import {
 } from "../../../core/plugin/index.ts"
 import { Allowance } from "./allowance.ts"
 import { MAX_ANSWER_NESTING, parseJson, releaseBody, TOO_DEEP } from "./body.ts"
-import { type Endpoint, separateCredentials } from "./endpoints.ts"
+import { addressOf, type Endpoint } from "./endpoints.ts"
 import {
   type Classified,
   type MalformedAnswer,
@@ -86,6 +86,11 @@ export interface Dialect {
   readonly maxBatch?: number
   /** Whether a call asks for several blocks, so that its caller can ask for fewer. */
   readonly spansBlocks?: (call: Call) => boolean
+  /**
+   * @internal Makes a function that sees each answer of one node. It returns true if the answer denies something that the
+   * node probably has, as a gateway does whose machines differ. The call is then repeated.
+   */
+  readonly makeDenialCheck?: () => (call: Call, answer: Answer) => boolean
   /** @internal Says which methods a node may refuse for good in the words of a rate limit or an outage. */
   readonly refusalCheckOf?: RefusalCheckOf
 }
@@ -107,7 +112,7 @@ const READ_BYTES = 8_192
 const QUOTED_BYTES = 200
 
 /** The HTTP statuses that tell the cause of a failure, whatever the body says. */
-const NAMED_STATUSES = new Set([401, 403, 429])
+const NAMED_STATUSES = new Set([401, 402, 403, 429])
 
 /** Returns the wait in ms that a response's `Retry-After` asks for. A wait that is already over counts as none. */
 const retryAfter = ({ headers }: HttpResponse, now: number): number | undefined =>
@@ -115,9 +120,8 @@ const retryAfter = ({ headers }: HttpResponse, now: number): number | undefined 
 
 /** Where requests go, and with which headers. */
 const targetOf = (endpoint: Endpoint) => {
-  const { url, headers } = separateCredentials(Redacted.value(endpoint.url))
-  const own = endpoint.headers === undefined ? {} : Redacted.value(endpoint.headers)
-  return { url, headers: { ...own, ...headers, "content-type": "application/json", accept: "application/json" } }
+  const { url, headers } = addressOf(endpoint)
+  return { url, headers: { ...headers, "content-type": "application/json", accept: "application/json" } }
 }
 
 export const makeTransport = (egress: Egress["Service"], endpoint: Endpoint, dialect: Dialect): Transport => {
@@ -174,8 +178,10 @@ export const makeTransport = (egress: Egress["Service"], endpoint: Endpoint, dia
   })
 
   const answerError = (response: HttpResponse, error: unknown, method: string, now: number): RpcFailure => {
-    const { code, message, data } = Predicate.isObject(error) ? error : { code: null, message: error, data: undefined }
-    const words = [message, data].filter((part) => typeof part === "string" && part !== "").join(": ")
+    const { code, message, data, details }: Record<string, unknown> = Predicate.isObject(error)
+      ? error
+      : { message: error }
+    const words = [message, data, details].filter((part) => typeof part === "string" && part !== "").join(": ")
     const text = words === "" ? (JSON.stringify(error) ?? "an error without a message") : words
     const said = { status: response.status, code: typeof code === "number" ? code : null, message: clean(text) }
     const found = classify({ ...said, message: text, method })

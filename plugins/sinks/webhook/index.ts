@@ -90,7 +90,6 @@ export default SinkPlugin.make({
       const context = keys.length > 0 && template === null ? contextHeader(event, delivery) : null
       return {
         "content-type": "application/json",
-        "user-agent": "blockwatcher",
         ...headers,
         ...(traceparent === null ? {} : { traceparent }),
         "idempotency-key": delivery.id,

@@ -1,9 +1,9 @@
 import { Effect, Schema, Stream } from "effect"
 import { Egress, endOf, type Input, SourcePlugin, SourceRefused } from "../../../core/plugin/index.ts"
 import { evmAddress } from "../../shared/evm-address.ts"
-import { hasNodeUrl } from "../../shared/json-rpc/index.ts"
+import { hasNodeUrl, NODE_SECRETS, nodeFields, resolveEndpoints } from "../../shared/json-rpc/index.ts"
 import { lazyTestEvents } from "../../shared/test-events.ts"
-import { Config as RpcConfig, resolveEndpoints } from "../evm-rpc/config.ts"
+import { Config as RpcConfig } from "../evm-rpc/config.ts"
 import { makeClients } from "../evm-rpc/rpc/client.ts"
 import { makeNodes } from "../evm-rpc/rpc/nodes.ts"
 import { followSubscription } from "../evm-rpc/rpc/subscription.ts"
@@ -14,13 +14,13 @@ import { PendingFeed } from "./feed.ts"
 import { runMempool } from "./run.ts"
 import { describeSelector, Selector } from "./selector.ts"
 
-const { chain_id, url, urls, ws_url, poll_interval_ms, requests_per_second } = RpcConfig.fields
+const { chain_id, ws_url, poll_interval_ms } = RpcConfig.fields
 
 /**
  * The config of an `evm-mempool` network. Keys mean the same as for `evm-rpc`, but `ws_url` announces pending
  * transactions.
  */
-const Config = Schema.Struct({ chain_id, url, urls, ws_url, poll_interval_ms, requests_per_second }).check(hasNodeUrl)
+const Config = Schema.Struct({ chain_id, ...nodeFields, ws_url, poll_interval_ms }).check(hasNodeUrl)
 type Config = typeof Config.Type
 
 /** The range of blocks that the nodes are made with. It does not matter, because this source reads no ranges. */
@@ -52,7 +52,7 @@ export default SourcePlugin.make({
   name: "evm-mempool",
   config: Config,
   selector: Selector,
-  sensitive: ["url", "urls.*", "ws_url"],
+  sensitive: [...NODE_SECRETS, "ws_url"],
   masksSecrets: true,
   fixed: ["chain_id"],
   address: evmAddress,

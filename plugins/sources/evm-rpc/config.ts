@@ -1,15 +1,12 @@
-import { Effect, Schema } from "effect"
-import { Confirmations, PluginRefused, type Secrets } from "../../../core/plugin/index.ts"
+import { Schema } from "effect"
+import { Confirmations } from "../../../core/plugin/index.ts"
 import {
   between,
-  type Endpoint,
   hasNodeUrl,
   HTTP,
-  listUrls,
   nodeFields,
   orElse,
   pollIntervalField,
-  resolveEndpoint,
   startField,
   urlOrReference,
   WEB_SOCKET,
@@ -54,8 +51,7 @@ export const Config = Schema.Struct({
   chain_id: between(1, Number.MAX_SAFE_INTEGER).annotateKey({
     description: "The chain's id, such as 1 for Ethereum. Every node must report it.",
   }),
-  url: nodeFields.url,
-  urls: nodeFields.urls,
+  ...nodeFields,
   ws_url: Schema.optionalKey(urlOrReference(WEB_SOCKET)).annotateKey({
     description: "The WebSocket URL of a node, for notifications between polls.",
   }),
@@ -67,7 +63,6 @@ export const Config = Schema.Struct({
   max_block_range: between(1, 1_000_000)
     .pipe(orElse(1000))
     .annotateKey({ description: "The maximum number of blocks in one eth_getLogs request." }),
-  requests_per_second: nodeFields.requests_per_second,
   audit: Schema.optionalKey(
     Schema.Literals(["receipts", false]).annotate({ message: 'expected "receipts" or false' }),
   ).annotateKey({
@@ -91,26 +86,6 @@ export const Config = Schema.Struct({
   }),
 }).check(hasNodeUrl)
 export type Config = typeof Config.Type
-
-export interface Endpoints {
-  /** The nodes, in order of preference. */
-  readonly nodes: ReadonlyArray<Endpoint>
-  /** The WebSocket that announces blocks; null without `ws_url`. */
-  readonly socket: Endpoint | null
-}
-
-/** Resolves `url`, `urls` and `ws_url`. Fails with all problems at once. */
-export const resolveEndpoints = Effect.fnUntraced(function* (
-  config: Pick<Config, "url" | "urls" | "ws_url">,
-): Effect.fn.Return<Endpoints, PluginRefused, Secrets> {
-  const [nodes, wrong] = yield* Effect.partition(listUrls(config), ([path, text]) => resolveEndpoint(path, text, HTTP))
-  const [sockets, wrongSocket] = yield* Effect.partition(config.ws_url === undefined ? [] : [config.ws_url], (text) =>
-    resolveEndpoint("ws_url", text, WEB_SOCKET),
-  )
-  const problems = [...wrong, ...wrongSocket]
-  if (problems.length > 0) return yield* PluginRefused.of(problems)
-  return { nodes, socket: sockets[0] ?? null }
-})
 
 /** Whether a chain is one for development. These clients can also run a fork that has a public chain's id. */
 export const isLocalChain = (chainId: number, client: unknown): boolean =>

@@ -23,7 +23,8 @@ import { knownChain, LOCAL_CHAINS } from "./chains/table.ts"
 import { recheckChain } from "./following/audit/recheck.ts"
 import { spareRecheck } from "./following/audit/spare-recheck.ts"
 import { chainIdOf } from "./chains/names.ts"
-import { Config, resolveEndpoints } from "./config.ts"
+import { Config } from "./config.ts"
+import { NODE_SECRETS, resolveEndpoints } from "../../shared/json-rpc/index.ts"
 import { Rereads } from "./following/slow-reads/deferrals.ts"
 import { deferralOf, DEFERRED } from "./following/slow-reads/stored.ts"
 import { forecast } from "./setup/forecast.ts"
@@ -95,7 +96,7 @@ export default SourcePlugin.make({
   isChain: true,
   config: Config,
   selector: Selector,
-  sensitive: ["url", "urls.*", "ws_url", "abi_services.*", "safe_service.*"],
+  sensitive: [...NODE_SECRETS, "ws_url", "abi_services.*", "safe_service.*"],
   masksSecrets: true,
   resolvesSecretsLater: true,
   fixed: ["chain_id"],

@@ -134,7 +134,6 @@ export const readPage = Effect.fnUntraced(function* (
       headers: {
         accept: "application/json",
         "accept-encoding": "gzip, deflate, br",
-        "user-agent": "blockwatcher",
         ...(posted && { "content-type": "application/json" }),
         ...headers,
         ...condition,

@@ -75,8 +75,8 @@ export const PLANS = {
       },
     },
     rate: {
-      perSecond: 500,
-      max: 5000,
+      perSecond: 300,
+      max: 3000,
       weights: { eth_getBlockReceipts: 500 },
       denial: {
         status: 429,

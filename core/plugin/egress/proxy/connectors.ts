@@ -1,4 +1,3 @@
-import { request } from "node:http"
 import { isIPv6, type Socket } from "node:net"
 import { domainToASCII } from "node:url"
 import { buildConnector } from "undici"
@@ -6,6 +5,9 @@ import { CONNECT_TIMEOUT_MS, Denied, failureOf, ProxyFailed } from "../dial.ts"
 import { basicLogin, portOf, withoutBrackets } from "../http.ts"
 import { knownAddresses } from "./known-addresses.ts"
 import { refusalOf } from "./refusal.ts"
+
+// An import of node:http would also load Node's own copy of undici, which takes about 40 ms.
+const { request } = process.getBuiltinModule("node:http")
 
 const connectorOf =
   (open: (target: buildConnector.Options) => Promise<Socket>): buildConnector.connector =>

@@ -7,6 +7,7 @@ import {
   type RpcClient,
 } from "../../../shared/json-rpc/index.ts"
 import { parseBody } from "./body.ts"
+import { makeDenialCheck } from "./denials.ts"
 import { classify } from "./errors.ts"
 import { refusalCheckOf } from "./refusal-checks.ts"
 
@@ -19,6 +20,7 @@ export const evmDialect: Dialect = {
   // Packing and unpacking would slow down catching up from a node nearby.
   gzip: false,
   spansBlocks: ({ params: [filter] }) => Predicate.isObject(filter) && filter["fromBlock"] !== filter["toBlock"],
+  makeDenialCheck,
   refusalCheckOf,
 }
 

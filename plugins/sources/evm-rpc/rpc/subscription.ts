@@ -1,6 +1,6 @@
-import { Effect, Metric, Redacted, Schema, type Scope } from "effect"
+import { Effect, Metric, Schema, type Scope } from "effect"
 import { type Egress, excerpt, isTextTooDeep, type OpenSocket } from "../../../../core/plugin/index.ts"
-import { type Endpoint, separateCredentials, waitAfter } from "../../../shared/json-rpc/index.ts"
+import { addressOf, type Endpoint, waitAfter } from "../../../shared/json-rpc/index.ts"
 import { readObject } from "../wire/values.ts"
 
 export interface SubscriptionListener<Notification> {
@@ -103,7 +103,7 @@ const open = Effect.fnUntraced(function* <Notification>(
   { maxBytes, maxWaiting, subscriptions }: SubscriptionListener<Notification>,
 ): Effect.fn.Return<OpenSocket, SocketLost, Scope.Scope> {
   const opening = Effect.gen(function* () {
-    const { url, headers } = separateCredentials(Redacted.value(endpoint.url))
+    const { url, headers } = addressOf(endpoint)
     const socket = yield* egress.openSocket({
       url,
       headers,

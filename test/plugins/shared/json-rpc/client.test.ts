@@ -1,5 +1,5 @@
 import { assert, describe } from "@effect/vitest"
-import { Effect, Fiber, Logger, Result, Schema } from "effect"
+import { Effect, Fiber, Result, Schema } from "effect"
 import { TestClock } from "effect/testing"
 import { Secrets } from "../../../../core/plugin/index.ts"
 import * as Rpc from "../../../../plugins/shared/json-rpc/api.ts"
@@ -179,15 +179,19 @@ describe("credentials", () => {
   )
 
   live(
-    "that go to several hosts cause a warning",
+    "are refused if several hosts would get them, unless credential_hosts lists those",
     Effect.gen(function* () {
-      const warnings: Array<string> = []
-      const logger = Logger.layer([Logger.make(({ message }) => void warnings.push(String(message)))])
       const urls = ["http://own.invalid", "http://me:own@other.invalid"]
-      yield* Effect.provide(connect({ urls, login: "me:secret" }), logger)
-      assert.isEmpty(warnings)
-      yield* Effect.provide(connect({ urls, headers: { "x-key": "secret" } }), logger)
-      assert.match(warnings.join("\n"), /^several hosts get the network's headers: own.invalid, other.invalid\. .*$/)
+      yield* connect({ urls, login: "me:secret" })
+      const headers = { "x-key": "secret" }
+      const refusalOf = (config: Rpc.NodeConfig) => Effect.map(Effect.flip(connect(config)), String)
+      assert.match(yield* refusalOf({ urls, headers }), /credential_hosts.*own\.invalid, other\.invalid/)
+      assert.include(
+        yield* refusalOf({ urls: [urls[0]!, "http://other.invalid"], login: "me:secret" }),
+        "credential_hosts",
+      )
+      assert.include(yield* refusalOf({ urls, headers, credential_hosts: ["onw.invalid"] }), "none of the nodes")
+      yield* connect({ urls, headers, credential_hosts: ["OWN.invalid", "other.invalid"] })
     }),
   )
 

@@ -1,7 +1,8 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Redacted, Schema } from "effect"
 import { Secrets } from "../../../../core/plugin/secrets.ts"
-import { Config, resolveEndpoints } from "../../../../plugins/sources/evm-rpc/config.ts"
+import { Config } from "../../../../plugins/sources/evm-rpc/config.ts"
+import { resolveEndpoints } from "../../../../plugins/shared/json-rpc/index.ts"
 import evmRpc from "../../../../plugins/sources/evm-rpc/index.ts"
 import { secretsFrom } from "./driver.ts"
 
@@ -53,8 +54,8 @@ describe("the config", () => {
       }),
     )
 
-  it("marks URLs as sensitive and the chain as fixed", () => {
-    assert.deepStrictEqual(evmRpc.sensitive, ["url", "urls.*", "ws_url", "abi_services.*", "safe_service.*"])
+  it("marks URLs and credentials as sensitive and the chain as fixed", () => {
+    assert.deepStrictEqual(evmRpc.sensitive, ["url", "urls.*", "login", "headers.*", "ws_url", "abi_services.*", "safe_service.*"])
     assert.deepStrictEqual(evmRpc.fixed, ["chain_id"])
   })
 })

@@ -33,8 +33,6 @@ import { awaitSource, lastRead, type Observed, whyStopped } from "./source.ts"
 import { positionNoun } from "../../../../model/position-noun.ts"
 import { isChain } from "../../../../definitions/catalog/is-chain.ts"
 
-const SPENT = `not read: the budget of ${formatCount(SPARE_CALLS)} calls is spent`
-
 /** What texts call a primary of the network. */
 const networkNoun = SupervisedNetwork.useSync(({ catalog, network }) => positionNoun(isChain(catalog, network)))
 
@@ -193,7 +191,8 @@ const readWith = Effect.fnUntraced(function* (running: RunningSource, progress: 
     for (const { interest: monitor, from, to, reason } of skipped) progress.addUnchecked({ from, to, monitor, reason })
     progress.advance(to, problem)
     progress.spare &&= { ...progress.spare, calls: progress.spare.calls + calls }
-    if ((progress.spare?.calls ?? 0) >= SPARE_CALLS) progress.advance(progress.to, SPENT)
+    if ((progress.spare?.calls ?? 0) >= SPARE_CALLS)
+      progress.advance(progress.to, `not read: the budget of ${formatCount(SPARE_CALLS)} calls is spent`)
     const now = yield* Clock.currentTimeMillis
     if (progress.found === found && now - storedAt < PROGRESS_MS) return
     storedAt = now

@@ -1,7 +1,7 @@
 import { assert, it } from "@effect/vitest"
 import { Context, Effect, Schema } from "effect"
 import { Egress, Secrets, UsePeer } from "../../../../../core/plugin/index.ts"
-import { resolveEndpoints } from "../../../../../plugins/sources/evm-rpc/config.ts"
+import { resolveEndpoints } from "../../../../../plugins/shared/json-rpc/index.ts"
 import evmRpc from "../../../../../plugins/sources/evm-rpc/index.ts"
 import { fetchLatestHeader } from "../../../../../plugins/sources/evm-rpc/reading/block-reads.ts"
 import { makeChain } from "../../../../../plugins/sources/evm-rpc/reading/chain.ts"

@@ -1,7 +1,7 @@
 import { assert, describe } from "@effect/vitest"
 import { Effect } from "effect"
 import { Egress } from "../../../../../core/plugin/index.ts"
-import { resolveEndpoints } from "../../../../../plugins/sources/evm-rpc/config.ts"
+import { resolveEndpoints } from "../../../../../plugins/shared/json-rpc/index.ts"
 import { readState } from "../../../../../plugins/sources/evm-rpc/reading/state/reader.ts"
 import { makeClients } from "../../../../../plugins/sources/evm-rpc/rpc/client.ts"
 import { makeNodes } from "../../../../../plugins/sources/evm-rpc/rpc/nodes.ts"

@@ -5,7 +5,7 @@ import { fetchLatestHeader } from "../../../../../../plugins/sources/evm-rpc/rea
 import { makeClients } from "../../../../../../plugins/sources/evm-rpc/rpc/client.ts"
 import { makeNodes } from "../../../../../../plugins/sources/evm-rpc/rpc/nodes.ts"
 import { Egress } from "../../../../../../core/plugin/index.ts"
-import { resolveEndpoints } from "../../../../../../plugins/sources/evm-rpc/config.ts"
+import { resolveEndpoints } from "../../../../../../plugins/shared/json-rpc/index.ts"
 import { SimulatedChain } from "../../../../../../server/devnet/simulated/chain.ts"
 import type { NodeFault } from "../../../../../../server/devnet/simulated/fault.ts"
 import { onBlocks, onLogs } from "../../../../../../server/devnet/simulated/faults/answers.ts"
