@@ -57,13 +57,18 @@ type UnknownKeys<Given, Expected> = unknown extends Expected | Given
           }[keyof Given]
         : never
 
+type IdKey = "id" | "network"
+
+/** In a generic helper, ids may have a type parameter as their type. TypeScript would not decide any condition about that. */
+type WithPlainIds<Given> = { [K in keyof Given]: K extends IdKey ? string : Given[K] }
+
 /**
  * A parameter's type that infers `Given`. TypeScript allows unknown keys in what it infers, so with any mistake this is
  * `Expected`, and the error names the key.
  */
-export type Exactly<Given, Expected> = [Given] extends [Expected]
-  ? [UnknownKeys<Given, Expected>] extends [never]
-    ? Given
+export type Exactly<Given, Expected> = [WithPlainIds<Given>] extends [Expected]
+  ? [UnknownKeys<WithPlainIds<Given>, Expected>] extends [never]
+    ? Given & NoInfer<Pick<Expected, keyof Expected & IdKey>>
     : // Keys that come from a variable pass TypeScript's own check.
-      NoInfer<Expected & { readonly "remove the unknown key": UnknownKeys<Given, Expected> }>
+      NoInfer<Expected & { readonly "remove the unknown key": UnknownKeys<WithPlainIds<Given>, Expected> }>
   : NoInfer<Expected>

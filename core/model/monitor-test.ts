@@ -1,6 +1,7 @@
 /* A test of a monitor, as people write it. */
 import { Schema } from "effect"
 import { durationMs } from "./duration.ts"
+import { instantMs } from "./time.ts"
 import { ResourceId } from "./resource.ts"
 
 /** The folder of a seeds directory that holds the tests. */
@@ -21,7 +22,9 @@ const expectedStart = { message: "expected a time with its zone, such as 2025-01
 
 const Start = Schema.String.check(
   Schema.isPattern(/^\d{4}-\d\d-\d\d([T ]\d\d:\d\d(:\d\d(\.\d+)?)?(Z|[+-]\d\d:?\d\d))?$/, expectedStart),
-  Schema.makeFilter((text) => Date.parse(text) >= 0 || expectedStart.message),
+  Schema.makeFilter(
+    (text) => (instantMs(text.length > 10 ? text : `${text}T00:00Z`) ?? -1) >= 0 || expectedStart.message,
+  ),
 )
 
 export const DEFAULT_START = "2025-01-01T00:00:00Z"

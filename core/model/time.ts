@@ -3,14 +3,24 @@ const RFC_3339 = /^(\d{4}-\d\d-\d\d)[T ](\d\d:\d\d(?::\d\d(?:\.\d+)?)?) ?(Z|[+-]
 /** What `parseTime` may accept, as a pattern of JSON Schema, which has no flags. */
 export const TIME_PATTERN = `^\\s*${RFC_3339.source.slice(1, -1).replace("T", "Tt").replace("Z", "[Zz]")}\\s*$`
 
+/**
+ * @internal Reads an ISO 8601 time with its zone, in ms since 1970. It is null for anything else. `Date.parse` would take 30
+ * February for a day in March, and a time without a zone for one in the server's.
+ */
+export const instantMs = (text: string): number | null => {
+  try {
+    return Temporal.Instant.from(text).epochMilliseconds
+  } catch {
+    return null
+  }
+}
+
 /** Reads an RFC 3339 time, whose seconds may be omitted. One without a zone would depend on the server, and is null. */
 export const parseTime = (text: string): Date | null => {
-  const [, day = "", time, zone] = RFC_3339.exec(text.trim().toUpperCase()) ?? []
-  // JavaScript reads 30 February as a day in March.
-  const isDay = new Date(day).getUTCDate() === Number(day.slice(8))
-  const date = new Date(`${day}T${time}${zone}`)
+  const [, day, time, zone] = RFC_3339.exec(text.trim().toUpperCase()) ?? []
+  const date = new Date(instantMs(`${day}T${time}${zone}`) ?? Number.NaN)
   const year = date.getUTCFullYear()
-  return isDay && year >= 0 && year <= 9999 ? date : null
+  return year >= 0 && year <= 9999 ? date : null
 }
 
 const MONTHS = "JANUARY FEBRUARY MARCH APRIL MAY JUNE JULY AUGUST SEPTEMBER OCTOBER NOVEMBER DECEMBER".split(" ")

@@ -1,5 +1,6 @@
 import { Effect, Result, type Scope } from "effect"
 import type { Problem } from "../model/problem.ts"
+import { OPTIONAL_VARIABLE } from "../rules/template/holes.ts"
 import { BASE_CPU_MS, type Failure, MAX_SOURCE_BYTES, withAdvice } from "../rules/template/limits.ts"
 import { Permanent, PluginRefused, Transient } from "./contract/error.ts"
 import { excerpt } from "./secrets/excerpt.ts"
@@ -20,9 +21,13 @@ interface TemplateSecrets {
 export interface Template {
   /**
    * Renders the template with its variables, given as a JSON object. The engine sees plain data only: no functions or
-   * prototypes.
+   * prototypes. It fails if it would print a field that does not exist, unless `optionalFields` has its name.
    */
-  readonly render: (variables: string, secrets: TemplateSecrets) => Effect.Effect<string, Permanent | Transient>
+  readonly render: (
+    variables: string,
+    secrets: TemplateSecrets,
+    optionalFields?: ReadonlyArray<string>,
+  ) => Effect.Effect<string, Permanent | Transient>
   readonly findings: Pick<Sink, "problems" | "warnings" | "noDigests" | "noAggregate">
   /** Whether it reads the variable `message`, and the `message` of a digest's matches or of `reopens`. */
   readonly messageUse: { readonly own: boolean; readonly ofMatches: boolean }
@@ -35,8 +40,9 @@ export interface Template {
 
 const refusal = (failure: Failure) => PluginRefused.of([{ path: NAME, message: withAdvice(failure) }])
 
-const withSecrets = (variables: string, secrets: TemplateSecrets["bodySecrets"]): string =>
-  `{"secrets":${JSON.stringify(secrets)},${variables.slice(1)}`
+/** Adds variables to those of a JSON object. */
+const withVariables = (variables: string, more: object): string =>
+  `${JSON.stringify(more).slice(0, -1)},${variables.slice(1)}`
 
 const sizeProblems = (source: string): ReadonlyArray<Problem> => {
   const bytes = Buffer.byteLength(source)
@@ -74,8 +80,10 @@ export const compileTemplate = Effect.fnUntraced(function* (
       : { problems: [...problems, limitProblem(tried.failure)] },
     messageUse: checked.success.messageUse,
     timeoutMs: 2 * BASE_CPU_MS,
-    render: Effect.fnUntraced(function* (variables, { bodySecrets, hidden }) {
-      const { result } = yield* run("render", withSecrets(variables, bodySecrets)).pipe(
+    render: Effect.fnUntraced(function* (variables, { bodySecrets, hidden }, optionalFields = []) {
+      const optional = optionalFields.filter((name) => source.includes(name))
+      const all = withVariables(variables, { secrets: bodySecrets, [OPTIONAL_VARIABLE]: optional })
+      const { result } = yield* run("render", all).pipe(
         Effect.mapError(({ reason }) => new Transient({ reason: `${NAME}: ${reason}` })),
       )
       if (Result.isSuccess(result)) return result.success

@@ -67,8 +67,8 @@ export class Chain {
   }
 
   /** Makes an empty block that can follow the head. */
-  nextBlock(): Block {
-    return emptyBlock(this.head.primary + 1, this.head.time + BLOCK_MS)
+  nextBlock(afterMs = BLOCK_MS): Block {
+    return emptyBlock(this.head.primary + 1, this.head.time + afterMs)
   }
 
   mine(count: number): void {

@@ -1,5 +1,5 @@
 /* The steps with which a test drives its chains. */
-import { Effect, Semaphore } from "effect"
+import { Duration, Effect, Option, Semaphore } from "effect"
 import { counted } from "../base/format.ts"
 import { problemText } from "../model/problem.ts"
 import type { TypedMonitor } from "../plugin/typed-monitor.ts"
@@ -48,6 +48,11 @@ export interface TestChain<Style extends keyof Steps<unknown> = "promise"> {
    * An `evmBlock` monitor does not match these blocks, only those that you `emit` for it.
    */
   readonly mine: (count?: number) => Steps<void>[Style]
+  /**
+   * Mines one empty block that is this much later than the one before, such as `"2 hours"`. Gates go by that time. A gate
+   * sees the block once the network reads it, so also `mine` the network's confirmations.
+   */
+  readonly advance: (duration: Duration.Input) => Steps<void>[Style]
   /** Replaces the newest blocks, by default one, with as many empty ones. Returns the events that were dropped. */
   readonly reorganise: (depth?: number) => Steps<ReadonlyArray<WrittenEvent>>[Style]
   /** Mines one block with events that `reorganise` has dropped. They keep their transactions' hashes, but are new matches. */
@@ -126,6 +131,15 @@ const reorganise = Effect.fnUntraced(function* (chains: Chains, depth: number) {
   return [...chains.values()].flatMap((chain) => chain.reorganise(depth))
 })
 
+const advance = Effect.fnUntraced(function* (chains: Chains, duration: Duration.Input) {
+  const ms = Option.match(Duration.fromInput(duration), { onNone: () => 0, onSome: Duration.toMillis })
+  if (!(ms >= 1_000 && ms < Infinity))
+    return yield* testFailed(
+      `advance takes a duration of at least a second, such as "2 hours", not ${String(duration)}`,
+    )
+  for (const chain of chains.values()) chain.blocks.push(chain.nextBlock(Math.round(ms)))
+})
+
 const forEachChain = (change: (chain: Chain) => void) => (chains: Chains) => Effect.sync(() => chains.forEach(change))
 
 const markSafe = forEachChain((chain) => {
@@ -174,6 +188,7 @@ export const makeControls = Effect.gen(function* () {
         }),
       mine: (count = 1) =>
         step((chains) => Effect.map(checkCount("mine", count, 0), () => chains.forEach((chain) => chain.mine(count)))),
+      advance: (duration) => step((chains) => advance(chains, duration)),
       reorganise: (depth = 1) => step((chains) => reorganise(chains, depth)),
       include: (dropped) => step((chains) => mineEvents(chains, dropped)),
       markSafe: () => step(markSafe),

@@ -16,7 +16,7 @@ import { actionsHealth, canServe, healthBody, isReady, statusOf } from "./health
 import { metricsBody, METRICS_TYPE } from "./metrics.ts"
 import { handleCors } from "./origins.ts"
 import { refuseParsedBody } from "./parsed-body.ts"
-import { watchEventLoop } from "./process-metrics.ts"
+import { exposeProcessMetrics } from "./process-metrics.ts"
 import { notFound, type Refusal, sendJson, sendRefusal, sendText } from "./reply.ts"
 import { isUpload, MAX_UPLOAD_BYTES } from "./upload.ts"
 import { makeWebSocketEndpoint } from "./websocket.ts"
@@ -43,7 +43,7 @@ export const makeHandlers = Effect.fnUntraced(function* (
   const prefix = isMounted ? place.prefix : ""
   const services = yield* Effect.context<Services>()
   const blockwatcher = yield* Blockwatcher
-  yield* watchEventLoop
+  yield* exposeProcessMetrics
   const access = yield* makeAccess(options)
   const { hasToken } = access
   const yoga = makeYoga(services)

@@ -1,5 +1,6 @@
-import { readdir } from "node:fs/promises"
-import { Effect, Metric, type Scope } from "effect"
+import { existsSync, readdirSync } from "node:fs"
+import { Effect, Metric, Result, type Scope } from "effect"
+import { exposeGauge } from "../../core/base/gauge.ts"
 import { version } from "../package.ts"
 
 const TICK_MS = 100
@@ -17,7 +18,7 @@ const blocked = Metric.counter("blockwatcher_event_loop_blocked_seconds_total", 
 })
 
 /** Measures the event loop's delay until the scope closes. Uses a plain timer, because only real time matters. */
-export const watchEventLoop: Effect.Effect<void, never, Scope.Scope> = Effect.acquireRelease(
+const watchEventLoop: Effect.Effect<void, never, Scope.Scope> = Effect.acquireRelease(
   Effect.map(Effect.context<never>(), (context) => {
     let last = performance.now()
     return setInterval(() => {
@@ -31,25 +32,44 @@ export const watchEventLoop: Effect.Effect<void, never, Scope.Scope> = Effect.ac
   (timer) => Effect.sync(() => clearInterval(timer)),
 ).pipe(Effect.asVoid)
 
-const set = (name: string, description: string, value: number, attributes: Metric.Metric.Attributes = {}) =>
-  Metric.update(Metric.gauge(name, { description, attributes }), value)
-
-/** Fills an empty registry with the process's metrics, under the names that Prometheus clients use. */
-export const ofProcess = Effect.gen(function* () {
-  const { rss, heapUsed } = process.memoryUsage()
+const cpuTime = () => {
   const { user, system } = process.cpuUsage()
-  yield* set("blockwatcher_build_info", "Always 1, with the labels version and node_version.", 1, {
+  return { count: (user + system) / 1e6, incremental: true }
+}
+
+/** Reading the folder needs a descriptor too, and so fails if the process has none left. */
+const countFiles = () =>
+  Result.getOrElse(
+    Result.try(() => readdirSync("/dev/fd").length),
+    () => Number.NaN,
+  )
+
+const exposeCpuTime = Effect.acquireRelease(
+  Effect.map(Effect.context<never>(), (context) => {
+    const cpu = Metric.counter("process_cpu_seconds_total", { description: "User and system CPU time." })
+    return Metric.registerUnsafe(cpu, context, { get: cpuTime, update: () => {}, modify: () => {} })
+  }),
+  (registration) => Effect.sync(() => registration.remove()),
+)
+
+const expose = (name: string, description: string, read: () => number, attributes = {}) =>
+  exposeGauge(name, { description, attributes }, read)
+
+/** Registers the process's metrics until the scope closes, under the names that Prometheus clients use. */
+export const exposeProcessMetrics = Effect.gen(function* () {
+  yield* watchEventLoop
+  yield* exposeCpuTime
+  yield* expose("blockwatcher_build_info", "Always 1, with the labels version and node_version.", () => 1, {
     version,
     node_version: process.versions.node,
   })
-  yield* set("process_start_time_seconds", "When the process started.", performance.timeOrigin / 1000)
-  yield* set("process_resident_memory_bytes", "Resident memory.", rss)
-  yield* set("nodejs_heap_size_used_bytes", "The used part of the JavaScript heap.", heapUsed)
-  const cpu = Metric.counter("process_cpu_seconds_total", { description: "User and system CPU time." })
-  yield* Metric.update(cpu, (user + system) / 1e6)
-  // Windows has no such folder.
-  yield* Effect.tryPromise(() => readdir("/dev/fd")).pipe(
-    Effect.flatMap(({ length }) => set("process_open_fds", "Open file descriptors.", length)),
-    Effect.ignore,
+  yield* expose("process_start_time_seconds", "When the process started.", () => performance.timeOrigin / 1000)
+  yield* expose("process_resident_memory_bytes", "Resident memory.", () => process.memoryUsage.rss())
+  yield* expose(
+    "nodejs_heap_size_used_bytes",
+    "The used part of the JavaScript heap.",
+    () => process.memoryUsage().heapUsed,
   )
+  // Windows has no such folder.
+  if (existsSync("/dev/fd")) yield* expose("process_open_fds", "Open file descriptors.", countFiles)
 })

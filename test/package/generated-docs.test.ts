@@ -108,7 +108,7 @@ describe("the TypeScript reference", () => {
   it("names every entry point of the package", () => {
     // Built-in plugins are listed by name, below their common prefix.
     const names = Object.keys(manifest.exports)
-      .filter((path) => path !== "./package.json")
+      .filter((path) => !path.slice(2).includes("."))
       .map((path) => path.replace("./plugins/", "").replace(/^\./, manifest.name))
     assertNamed(names, "typescript#Entry points")
   })

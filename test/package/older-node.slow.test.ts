@@ -22,7 +22,7 @@ const run = (node: string, program: string) =>
   spawnSync(node, ["--input-type=module", "-e", program], { cwd: folder, env: {}, encoding: "utf8" })
 
 const ENTRIES = Object.keys(manifest.exports)
-  .filter((path) => path !== "./client" && path !== "./package.json")
+  .filter((path) => path !== "./client" && !path.slice(2).includes("."))
   .map((path) => path.replace(".", "blockwatcher"))
 
 it.each(ENTRIES)("%s names the Node that it needs under Node 20", (entry) => {

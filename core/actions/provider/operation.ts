@@ -140,7 +140,7 @@ export const operation = <In, InI, Out, OutI, E = unknown, R = never>(
     readonly input: Schema.Codec<In, InI>
     readonly output: Schema.Codec<Out, OutI>
   } & DeclaresRefusal,
-): Operation<In, Out, E, R> => {
+): Operation<In, Out, E, NoInfer<R>> => {
   refuseInvalid(`provider operation "${definition.name}"`, [
     ...operationProblems(definition),
     ...unknownOptions(definition, OPERATION_KEYS),

@@ -88,12 +88,33 @@ function* readLines(text: string): Steps<Reading> {
   return reading
 }
 
+/** What psql prints for one column: its centred name, a rule, the values, and their count unless that is turned off. */
+const PSQL = {
+  heading: /^(?<indent>\uFEFF?\s* )?(?<name>[^\s|][^\r\n|]*)\r*\n-{3,}[ \r]*\n/,
+  footer: /^\((?<count>\d+) \p{L}+\)\s*$(?![^])/mu,
+}
+
+/** Reads psql's output of one column. Null for any other text. */
+function* readPsql(text: string): Steps<Reading | null> {
+  const heading = PSQL.heading.exec(text)
+  const footer = heading && PSQL.footer.exec(text)
+  if (heading === null || isNumberOrAddress(heading.groups!["name"]!.trim())) return null
+  if (footer === null && heading.groups!["indent"] === undefined) return null
+  const blankLines = heading[0].replaceAll(/[^\n]/g, "")
+  const reading = yield* readLines(blankLines + text.slice(heading[0].length, footer?.index))
+  const count = Number(footer?.groups!["count"] ?? reading.values.length)
+  // psql prints null as an empty line.
+  if (count !== reading.values.length)
+    reading.addGap(reading.lines.at(-1) ?? 1, `has ${reading.values.length} values, but psql has counted ${count} rows`)
+  return reading
+}
+
 /** Reads the values of a list, as people type them and as spreadsheets save them. Run all steps before `result`. */
 export const readListText = (text: string) => {
   let reading = new Reading()
   function* steps(): Steps<void> {
     const json = isJson(text) ? yield* readJson(text) : null
-    reading = json instanceof Reading ? json : yield* readLines(text)
+    reading = json instanceof Reading ? json : ((yield* readPsql(text)) ?? (yield* readLines(text)))
     if (typeof json === "string") reading.otherJson = json
   }
   return { steps: steps(), result: () => reading }

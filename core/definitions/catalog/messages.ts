@@ -71,6 +71,10 @@ export const catalogMessages = (
       const definition = catalog.monitors.get(monitor)?.stored.definition
       return severityOf(definition && levelsOf(definition).at(-1))
     },
+    optionalFieldsOf: (monitor) => {
+      const active = catalog.monitors.get(monitor)?.active
+      return active?._tag === "Success" ? active.success.compiled.optionalFields() : []
+    },
     of: (matches, options = {}) =>
       Effect.flatMap(madeBy(matches.at(-1)!, options), (made) => {
         const match = matches.at(-1)!

@@ -8,6 +8,7 @@ import type { EventShape } from "../../model/fields.ts"
 import { isAlertGate, observesMisses, windowOf } from "../../model/gate.ts"
 import { matchIdDeriver } from "../../model/match-id.ts"
 import { MATCHING_KEYS } from "../../model/matching-keys.ts"
+import { optionalNamesIn } from "../../model/optional-fields.ts"
 import { paymentIdReader } from "../../model/payment-id.ts"
 import { firstProblems, type Problem, under } from "../../model/problem.ts"
 import type { MonitorDefinition } from "../../model/resource.ts"
@@ -201,6 +202,7 @@ export const compileMonitor = (
         ),
       }),
       render: rendererOf(shape),
+      optionalFields: () => optionalNamesIn(described.fields, gate?.type === "absence"),
       ...ids.success,
       findings: new Findings(),
       skipped: new SkippedStatus(positionNoun(isChain)),

@@ -84,6 +84,7 @@ const GETTERS = Object.entries({
       (receipt: Json) =>
         batch.keep(rows, receipt),
   ),
+  optionalFields: getter((batch, envelope) => batch.optionalFieldsOf(envelope)),
   items: getter((batch, envelope) => batch.itemsOf(envelope)),
 })
 
@@ -301,6 +302,11 @@ export class AttemptBatch {
       }),
     )
     return awaitable(keeping, this.#context.services)
+  }
+
+  optionalFieldsOf({ rows }: Envelope): ReadonlyArray<string> {
+    const monitors = new Set(rows.map(({ monitor }) => monitor))
+    return [...monitors].flatMap((monitor) => this.#context.owned.messages.optionalFieldsOf?.(monitor) ?? [])
   }
 
   itemsOf(envelope: Envelope): Effect.Effect<ReadonlyArray<DeliveryItem>, DeliveryError> {

@@ -1,5 +1,6 @@
 import { existsSync, readFileSync } from "node:fs"
-import { registerHooks, type ResolveHookSync } from "node:module"
+import { findPackageJSON, registerHooks, type ResolveHookSync } from "node:module"
+import { pathToFileURL } from "node:url"
 import { builtInDirectories } from "./builtin.ts"
 import { recordImport, recordRequire, versionOf } from "./graph.ts"
 
@@ -84,6 +85,14 @@ const isOfLibrary = (url: string): boolean => {
   return false
 }
 
+/** Gives a plugin's package the runtime's modules although it lies outside the plugin folders, as one does that is linked. */
+const adoptIfPlugin = (url: string): void => {
+  const manifest = url.startsWith("file:") ? findPackageJSON(url) : undefined
+  if (manifest === undefined) return
+  const file = pathToFileURL(manifest)
+  if ([file, new URL(url)].some(namesBlockwatcher)) folders.add(new URL(".", file).href)
+}
+
 /** Whether an import is reloaded with its plugin. Installed packages and the runtime are loaded only once. */
 const isOwnFile = (specifier: string, url: string): boolean =>
   /^([.#/]|file:)/.test(specifier) && !runtimeFolders.some((folder) => url.startsWith(folder)) && isPluginFile(url)
@@ -110,6 +119,7 @@ const resolve: ResolveHookSync = (specifier, context, next) => {
   if (fromPlugin && specifier.startsWith(".")) track(new URL(specifier, parent).href)
   const result =
     fromPlugin && specifier === "pg" ? resolveOwnOrHosted(specifier, context, next) : next(specifier, context)
+  if (fromPlugin && /^[@\w][^:]*$/.test(specifier) && !isInPluginFolder(result.url)) adoptIfPlugin(result.url)
   if (!isInPluginFolder(result.url)) return result
   // Without a package.json, Node would guess the module type and print a warning.
   const format = /\.ts(\?|$)/.test(result.url) ? { format: "module-typescript" } : {}

@@ -181,6 +181,9 @@ export class Engine {
       __each: (json: string, name: string, argument) =>
         this.#numbers.write(readList(json).map((item) => applyFilter(name, item, argument))),
       __orders_amounts: (json: string, name: string, options) => ordersAmounts(name, read(json), options),
+      __missing: (path: string) => {
+        throw new Refusal(`${path} does not exist; correct its name, or add | default("") if it may be absent`)
+      },
       __number: (json: string) =>
         numberOf(read(json)) === null ? JSON.parse(json) : NUMBER + json.replaceAll('"', ""),
       __json: (json: string) => escapeStandIns(json).replace(MARKED_NUMBER, "$1"),

@@ -10,6 +10,8 @@ export interface Expression {
   readonly type?: "number" | "sequence" | undefined
   /** The code to use under `tojson`, if it differs. */
   readonly json?: string | undefined
+  /** The same expression for printing, which fails if a field in it does not exist. */
+  readonly checked?: Expression | undefined
   /** The arguments of a `namespace`, each as `name=value`. */
   readonly fields?: ReadonlyArray<Expression> | undefined
   /** The template's own text that the value may contain. */

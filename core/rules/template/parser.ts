@@ -12,6 +12,7 @@
  */
 import type { Expression } from "./expression.ts"
 import { arithmetic, codeOf, comparison, filter, jsonOf, literalOf, numberLiteral, ownOf } from "./expression.ts"
+import { checkedOf, withCheck } from "./holes.ts"
 import { isName, isString, type Tag } from "./tokens.ts"
 
 /** A name that a template relies on. */
@@ -41,15 +42,40 @@ const CLOSERS: Readonly<Record<string, string>> = { "(": ")", "[": "]", "{": "}"
 /** Filters that take the name of a test, and its position. */
 const TEST_POSITIONS = new Map(Object.entries({ select: 0, reject: 0, selectattr: 1, rejectattr: 1 }))
 
+const conditional = (value: Expression, condition: string, other: Expression | null): Expression => {
+  const write = (of: (part: Expression) => string) =>
+    `${of(value)} if ${condition}${other === null ? "" : ` else ${of(other)}`}`
+  const type = value.type === other?.type ? value.type : undefined
+  return { code: write(({ code }) => code), json: write(jsonOf), type, own: ownOf([value, other ?? value]) }
+}
+
+/** A list, map, tuple, subscript or group. `parts` include its commas and colons. */
+const enclosed = (open: string, parts: ReadonlyArray<Expression>): Expression => {
+  const json = parts.map((part, index) => (parts[index + 1]?.code === ":" ? part.code : jsonOf(part)))
+  return {
+    code: [open, ...parts.map(({ code }) => code), CLOSERS[open]].join(" "),
+    json: [open, ...json, CLOSERS[open]].join(" "),
+    type: open === "(" && parts.length === 1 ? parts[0]!.type : "sequence",
+    own: ownOf(parts),
+  }
+}
+
 /** Rewrites the expressions of one tag. MiniJinja exposes no syntax tree, but it has accepted the syntax already. */
 export class Parser {
   readonly #tag: Tag
   readonly #names: Names
   #at = 0
+  /** Whether the value at hand may be printed. A condition may test a field that does not exist. */
+  #mayPrint: boolean
 
   constructor(tag: Tag, names: Names) {
     this.#tag = tag
     this.#names = names
+    this.#mayPrint = tag.open.startsWith("{{") || tag.tokens[0] === "set"
+  }
+
+  #used(value: Expression): Expression {
+    return this.#mayPrint ? checkedOf(value) : value
   }
 
   /** The next token; empty at the end. */
@@ -72,19 +98,20 @@ export class Parser {
   expression(): Expression {
     let value = this.binary()
     while (this.accept("if")) {
+      const mayPrint = this.#mayPrint
+      this.#mayPrint = false
       const condition = this.binary().code
+      this.#mayPrint = mayPrint
       const other = this.accept("else") ? this.expression() : null
-      const write = (of: (part: Expression) => string) =>
-        `${of(value)} if ${condition}${other === null ? "" : ` else ${of(other)}`}`
-      const type = value.type === other?.type ? value.type : undefined
-      value = { code: write(({ code }) => code), json: write(jsonOf), type, own: ownOf([value, other ?? value]) }
+      const checked = conditional(checkedOf(value), condition, other && checkedOf(other))
+      value = { ...conditional(value, condition, other), checked }
     }
     return value
   }
 
   binary(level = 0): Expression {
     const operators = LEVELS[level]
-    if (operators === undefined) return this.filters(this.#postfix(this.#unary()))
+    if (operators === undefined) return this.filters(withCheck(this.#postfix(this.#unary())))
     if (operators === COMPARISONS && this.accept("not")) return { code: `not ${this.binary(level).code}`, own: "" }
     let left = this.binary(level + 1)
     let previous: Expression | null = null
@@ -97,9 +124,15 @@ export class Parser {
         const link = comparison(operator, isRange ? previous! : left, right)
         left = isRange ? { code: `(${left.code} and ${link.code})`, own: "" } : link
         previous = right
-      } else if (isName(operator)) left = { code: `${left.code} ${operator} ${right.code}`, own: ownOf([left, right]) }
-      else {
-        left = arithmetic(operator, left, right)
+      } else if (isName(operator)) {
+        const joined = (last: Expression) => ({
+          code: `${left.code} ${operator} ${last.code}`,
+          own: ownOf([left, last]),
+        })
+        left = { ...joined(right), checked: joined(checkedOf(right)) }
+      } else {
+        left =
+          operator === "~" ? arithmetic("~", this.#used(left), this.#used(right)) : arithmetic(operator, left, right)
         if (operator === "+" && left.type === undefined) this.#names.ambiguousLines.add(this.#tag.line)
       }
     }
@@ -124,7 +157,7 @@ export class Parser {
     this.use("filter", name, args)
     if (name === "map") this.use("filter", literalOf(args[0]), args.slice(1))
     this.use("test", literalOf(args[TEST_POSITIONS.get(name) ?? -1]))
-    return filter(value, name, args)
+    return filter(name === "default" || name === "d" ? value : this.#used(value), name, args)
   }
 
   #arguments(): ReadonlyArray<Expression> {
@@ -147,15 +180,7 @@ export class Parser {
     while (this.peek() !== "" && !this.accept(close)) {
       parts.push(this.peek() === "," || this.peek() === ":" ? { code: this.next(), own: "" } : this.expression())
     }
-    const isSingle = parts.length === 1
-    const json = parts.map((part, index) => (parts[index + 1]?.code === ":" ? part.code : jsonOf(part)))
-    return {
-      code: [open, ...parts.map(({ code }) => code), close].join(" "),
-      json: [open, ...json, close].join(" "),
-      type: open === "(" && isSingle ? parts[0]!.type : "sequence",
-      own: ownOf(parts),
-      isSingle,
-    }
+    return { ...enclosed(open, parts), checked: enclosed(open, parts.map(checkedOf)), isSingle: parts.length === 1 }
   }
 
   #unary(): Expression {

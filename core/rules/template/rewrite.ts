@@ -11,6 +11,7 @@
  * all. Each tag keeps its number of lines, so an error in line 7 of the result is in line 7 of what the user wrote.
  */
 import { BLOCK, type Expression, ownOf } from "./expression.ts"
+import { checkedOf } from "./holes.ts"
 import { END, FRAGMENT, QUOTING, VALUE } from "./marks.ts"
 import { type Names, Parser } from "./parser.ts"
 import { isName, lineBreaks, type Tag, tokenize } from "./tokens.ts"
@@ -149,7 +150,7 @@ export const rewrite = (source: string): Rewritten => {
       openCaptures += Number(captures) - Number(/^end(?:set|macro|call|filter)$/.test(code))
       return withCode(part, code)
     }
-    const value = new Parser(part, names).expression()
+    const value = checkedOf(new Parser(part, names).expression())
     return openCaptures > 0 || reusesOutput ? withCode(part, value.code) : marked(part, value)
   })
   const printsBlocks = tags.some((tag) => typeof tag !== "string" && /^end(?:call|filter)$/.test(tag.tokens.join(" ")))

@@ -13,7 +13,7 @@
  */
 import { isDeepStrictEqual } from "node:util"
 import { Option, Result, Schema } from "effect"
-import { type HookResult, type HookValue, MAX_SECONDARY } from "../../../core/plugin/index.ts"
+import { type HookResult, type HookValue, instantMs, MAX_SECONDARY } from "../../../core/plugin/index.ts"
 
 /** A whole number. Digits are accepted because database drivers return large numbers as text. */
 type Whole = number | bigint | string
@@ -95,11 +95,8 @@ export const wholeOf = (value: unknown): number | null => {
   return isNumeric && Number.isSafeInteger(Number(value)) ? Number(value) : null
 }
 
-/** Without a time zone, each server would read the text in its own. */
-const ZONED_TIME = /^\d{4}-\d\d-\d\d[T ]\d\d:\d\d.*(Z|[+-]\d\d(:?\d\d)?)$/i
-
 const timeOf = (value: unknown): number | null => {
-  if (typeof value === "string" && ZONED_TIME.test(value)) return wholeOf(Date.parse(value))
+  if (typeof value === "string") return instantMs(value) ?? wholeOf(value)
   return wholeOf(typeof value === "number" || value instanceof Date ? Math.floor(Number(value)) : value)
 }
 

@@ -102,7 +102,8 @@ export default SinkPlugin.make({
     const bodyOf = Effect.fnUntraced(function* (event: SinkEvent | ResetEvent, delivery: Delivery) {
       if (template === null) return delivery.body
       const variablesOf = yield* variablesFor(template, event, delivery)
-      const render = (part: SinkEvent | ResetEvent) => template.render(variablesOf(part), resolved.success)
+      const render = (part: SinkEvent | ResetEvent) =>
+        template.render(variablesOf(part), resolved.success, delivery.optionalFields)
       if (event.type !== "digest") return yield* render(event)
       // No request follows, so the search may use part of its time.
       const deadline = (yield* Clock.currentTimeMillis) + config.timeout_ms / 2

@@ -1,4 +1,4 @@
-import type { FieldValue } from "../../../core/plugin/index.ts"
+import { type FieldValue, instantMs } from "../../../core/plugin/index.ts"
 import { evmAddress } from "../../shared/evm-address.ts"
 import { formatJson, parseInteger } from "./json.ts"
 import type { SelectedField, ValueType } from "./selector.ts"
@@ -10,9 +10,7 @@ const LEAST_MS = 1e11
 
 const msOfIso = (text: string): number => {
   const [, date, time = "00:00", zone = "Z"] = ISO_TIME.exec(text) ?? []
-  // The parser would move 30 February into March.
-  if (date === undefined || new Date(date).toJSON()?.slice(0, 10) !== date) return NaN
-  return Date.parse(`${date}T${time}${/^[+-]/.test(zone) ? zone.padEnd(5, "0") : "Z"}`)
+  return instantMs(`${date}T${time}${/^[+-]/.test(zone) ? zone : "Z"}`) ?? NaN
 }
 
 /** Reads a time that is written in seconds, in ms or in ISO 8601. Returns whole seconds since 1970. */

@@ -227,6 +227,19 @@ import { Egress } from "blockwatcher/plugin"
     }),
   )
 
+  it.live("gives a plugin's package that is linked from a folder the runtime's modules", () =>
+    Effect.gen(function* () {
+      const linked = yield* directory({
+        "package.json": JSON.stringify({ name: "a-plugin", type: "module", exports: "./lib/index.js" }),
+        "lib/index.js": sink("linked", `import "../helper.js"`),
+        "helper.js": `export { Effect } from "effect"`,
+      })
+      const root = yield* directory({ "linked.js": `export { default } from "a-plugin"`, "node_modules/.keep": "" })
+      symlinkSync(linked, join(root, "node_modules/a-plugin"))
+      assert.deepStrictEqual((yield* load(root)).map(outcome), ["linked"])
+    }),
+  )
+
   it.live("follows symlinks to files and folders elsewhere", () =>
     Effect.gen(function* () {
       const elsewhere = yield* directory({ "file.ts": sink("linked-file"), "folder/index.ts": sink("linked-folder") })

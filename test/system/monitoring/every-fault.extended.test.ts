@@ -5,8 +5,9 @@ import { CAUSES, type FaultCode, TROUBLES } from "../../../core/model/causes.ts"
 import { rootFaults } from "../../../core/services/health/fault-alerts/root-faults.ts"
 import { type Fault, faultOf, reportedFault } from "../../../core/services/health/faults/fault.ts"
 import { faults } from "../../../core/services/health/faults/faults.ts"
+import { setFaultGauges } from "../../../core/services/health/gauges/faults.ts"
+import { collected } from "../../../core/services/health/gauges/state.ts"
 import { StorageError } from "../../../core/storage/error.ts"
-import { setFaultGauges } from "../../../server/http/fault-metrics.ts"
 import { formatted, metricsBody } from "../../../server/http/metrics.ts"
 import { refuser } from "../../support/host-sinks.ts"
 import { resourcesOf, type Runtime, startOver, startRuntime } from "../../support/runtime.ts"
@@ -21,7 +22,7 @@ const GENERAL = { critical: "CriticalFault", warning: "WarningFault" }
 /** The alerts that have fired at any time, by these labels. */
 const fired = (labels: string) => `group by (${labels}) (max_over_time(ALERTS{alertstate="firing"}[1d]))`
 
-const bodyOf = (all: ReadonlyArray<Fault>) => formatted(setFaultGauges(rootFaults(all, [])))
+const bodyOf = (all: ReadonlyArray<Fault>) => Effect.flatMap(collected(setFaultGauges(rootFaults(all, []))), formatted)
 const ofSink = { kind: "sink", resource: "hook", text: "" } as const
 const ofNetwork = { kind: "network", resource: "net", text: "" } as const
 const ofMonitor = (resource: string) => ({ kind: "monitor", resource, network: "net", text: "" }) as const

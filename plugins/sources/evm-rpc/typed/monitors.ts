@@ -1,4 +1,4 @@
-import { type Exactly, type MonitorOf, typedMonitor } from "../../../../core/plugin/index.ts"
+import { type Exactly, isListReference, type MonitorOf, typedMonitor } from "../../../../core/plugin/index.ts"
 import { type AccountDepositOptions, type DepositMonitors, depositMonitors } from "../../../shared/deposits.ts"
 import { type DEPOSIT_INCLUDES, EVM_DEPOSITS, type TOKEN_TRANSFER } from "../selectors/deposits.ts"
 import { describeSelector, Selector } from "../selectors/selector.ts"
@@ -12,6 +12,16 @@ const typing = {
   describe: describeSelector,
   variants: variantsOf,
   anyAddress: `0x${"1".repeat(40)}`,
+}
+
+/**
+ * Takes `address: undefined` for no address, which selects all contracts. If the monitor may credit deposits, the key stays
+ * and is refused: it may come from an unset variable, and anybody's contract could then log a transfer to a customer.
+ */
+const withoutUndefinedAddress = (options: object): object => {
+  const { address, ...rest }: { address?: unknown; include?: ReadonlyArray<string>; args?: object } = options
+  const mayCredit = rest.include?.includes("payment") || Object.values(rest.args ?? {}).some(isListReference)
+  return address === undefined && !mayCredit ? rest : options
 }
 
 const monitorOf = (kind: Selector["kind"], options: object) => {
@@ -55,7 +65,8 @@ const monitorOf = (kind: Selector["kind"], options: object) => {
  */
 export const evmEvent = <const Options extends object>(
   options: Exactly<Options, EventOptions<Options>>,
-): MonitorOf<Options, EvmEvent<Options>> => monitorOf("event", withNamedItems("event", options))
+): MonitorOf<Options, EvmEvent<Options>> =>
+  monitorOf("event", withNamedItems("event", withoutUndefinedAddress(options)))
 
 /**
  * Defines a monitor of calls to a contract's functions. Its matches have `args` with the types of the function's

@@ -20,6 +20,9 @@ type WithFunctions<Keys> = {
 
 export type OptionsOf<Kind> = MonitorOptions<WithFunctions<Extract<typeof Selector.Encoded, { readonly kind: Kind }>>>
 
+/** The key `address`, which a helper may pass on as undefined. */
+type OptionalAddress = { readonly address?: OptionsOf<"event">["address"] | undefined }
+
 type OneOrMore<A> = A | ReadonlyArray<A>
 
 /** The `Expected` text, or any text if the compiler does not know the one that is given. */
@@ -57,7 +60,8 @@ type Filter<Events, Types = Indexed<Events>, Names extends keyof Types = keyof T
       ? Readonly<Record<string, never>>
       : { readonly [K in Names]?: OneOrMore<Comparable<Types[K]>> | { readonly list: string } }
 
-export type EventOptions<Given> = Omit<OptionsOf<"event">, "event" | "abi" | "args"> &
+export type EventOptions<Given> = Omit<OptionsOf<"event">, "event" | "abi" | "args" | "address"> &
+  OptionalAddress &
   Choice<Given, "event"> & { readonly args?: Filter<Selected<Given, "event">> }
 
 export type CallOptions<Given> = Omit<OptionsOf<"call">, "function" | "abi"> & Choice<Given, "function">

@@ -32,6 +32,9 @@ describe("a list's file with several columns", () => {
     ["hashes and long numbers", `${HASH},${A},${"1".repeat(26)}\n${HASH},${B},${"2".repeat(26)}`],
     ["labels in another encoding", `${A},Z\uFFFDrich\n${B},K\uFFFDln`],
     ["comments", `#,address\n1,${A}\n# gone,${C}\n3,${B} # new`],
+    ["psql's heading and count", `${"address".padStart(25).padEnd(44)}\n${"-".repeat(44)}\n ${A}\n ${B}\n(2 rows)\n\n`],
+    ["psql's heading alone, from Windows", `   ?column?\r\n------------\r\n ${A}\r\n ${B}\r\n`],
+    ["psql's output in German, pasted", `adresse\n------------\n ${A}\n ${B}\n(2 Zeilen)`],
     ["the rules of Markdown", `| address | label |\n| --- | --- |\n| ${A} | a |\n| ${B} | b |`],
   ])("is read with %s", (_, text) => assert.deepInclude(parse(text), { values: [A, B], errors: [] }))
 
@@ -45,6 +48,10 @@ describe("a list's file with several columns", () => {
     ["address,label\n", /several columns/],
     [`no,address\n#1,${A}`, /numbered row/],
   ])("is refused: %j", (text, why) => assert.match(problemsText(parse(text).errors), why))
+
+  it("removes no value while psql has counted more rows", () => {
+    assert.match(problemsText(parse(` address\n---------\n ${A}\n \n(2 rows)\n`).removalErrors([B])), /counted 2 rows/)
+  })
 
   it.each(["", "#N/A", "NULL"])("removes no value while a row has %j for its address", (cell) => {
     const { values, removalErrors } = parse(`address,label\n${cell},Alice\n${B},Bob`)

@@ -149,6 +149,7 @@ describe.concurrent("a mistake or a failure stops the network with its cause, an
     ["a token", give([{ ...page, position: "17-0" }]), /whole number below 2\^53.*tokens/],
     ["a position above 2^53", give([{ ...page, position: 2n ** 60n }]), /whole number below 2\^53/],
     ["no array", give({ pages: [] }), /must return an array/],
+    ["30 February", give([{ ...page, time: "2027-02-30T00:00:00Z" }]), /position 1 needs a `time`/],
     ["a time without a zone", give([{ ...page, time: "2027-01-01 10:00" }]), /position 1 needs a `time`/],
     ["a time in seconds", give([{ ...page, time: 1_700_000_000 }]), /position 1 .* multiply it by 1000/],
     [

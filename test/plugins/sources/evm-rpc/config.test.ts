@@ -55,7 +55,15 @@ describe("the config", () => {
     )
 
   it("marks URLs and credentials as sensitive and the chain as fixed", () => {
-    assert.deepStrictEqual(evmRpc.sensitive, ["url", "urls.*", "login", "headers.*", "ws_url", "abi_services.*", "safe_service.*"])
+    assert.deepStrictEqual(evmRpc.sensitive, [
+      "url",
+      "urls.*",
+      "login",
+      "headers.*",
+      "ws_url",
+      "abi_services.*",
+      "safe_service.*",
+    ])
     assert.deepStrictEqual(evmRpc.fixed, ["chain_id"])
   })
 })

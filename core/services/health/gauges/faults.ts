@@ -1,11 +1,11 @@
 /* Gives every fault a series, so that the two general rules of deploy/alerts.yml report those that have no rule. */
 import { Effect, Metric } from "effect"
-import { Blockwatcher } from "../../core/services/blockwatcher.ts"
-import { type RootFault, rootOf } from "../../core/services/health/fault-alerts/root-faults.ts"
-import { lookAt } from "../../core/services/health/fault-alerts/sighting.ts"
-import { incompleteFault } from "../../core/services/health/faults/all-faults.ts"
-import type { Fault } from "../../core/services/health/faults/fault.ts"
-import { shortened } from "../../core/services/health/faults/shortened.ts"
+import { Blockwatcher } from "../../blockwatcher.ts"
+import { type RootFault, rootOf } from "../fault-alerts/root-faults.ts"
+import { lookAt } from "../fault-alerts/sighting.ts"
+import { incompleteFault } from "../faults/all-faults.ts"
+import type { Fault } from "../faults/fault.ts"
+import { shortened } from "../faults/shortened.ts"
 
 /** How long a scrape waits for each stored part of the faults. It ends sooner than the scrape, so the others are kept. */
 const PART_WAIT = "2 seconds"
