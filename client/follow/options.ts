@@ -13,7 +13,7 @@ export interface FeedOptions {
   readonly after?: string | null | undefined
   /** Ends the loop, without an error. */
   readonly signal?: AbortSignal | undefined
-  /** After how long a silent connection is replaced. The default is 30 seconds; the server pings every 12. */
+  /** After how long a silent connection is replaced. The default is 25 seconds; the server pings every 12. */
   readonly timeoutMs?: number | undefined
   /**
    * Called for each connection, with the position from which it continues. If you start without `after`, save that
@@ -44,7 +44,7 @@ const parseUrl = (given: string | URL): URL => {
   return url
 }
 
-export const DEFAULT_TIMEOUT_MS = 30_000
+export const DEFAULT_TIMEOUT_MS = 25_000
 
 export const headersOf = (token: FeedOptions["token"]): Record<string, string> => ({
   "content-type": "application/json",

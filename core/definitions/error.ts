@@ -51,9 +51,7 @@ export class NotFound extends Schema.TaggedError<NotFound>()("NotFound", {
   override get message() {
     const fact = `${this.resource} does not exist`
     if (this.advice !== undefined) return `${fact}; ${this.advice}`
-    if (this.known === undefined) return fact
-    if (this.known.length === 0) return `${fact}; there is none`
-    return `${fact}; there are ${firstFew(this.known, MAX_NAMES, (name) => `"${name}"`)}`
+    return this.known === undefined ? fact : `${fact}; ${whichExist(this.known)}`
   }
   override set message(text: string) {
     replaceMessage(this, text)
@@ -62,10 +60,14 @@ export class NotFound extends Schema.TaggedError<NotFound>()("NotFound", {
 
 const MAX_NAMES = 20
 
+/** Lists the resources that exist, for the error about one that does not. */
+export const whichExist = (known: ReadonlyArray<string>): string =>
+  known.length === 0 ? "there is none" : `there are ${firstFew(known, MAX_NAMES, (name) => `"${name}"`)}`
+
 /** Why a dead letter cannot be replayed, by error code. */
 export const noReplayReasons = {
   RETRACTED: "its match was retracted, so the receiver must no longer get it; discard the dead letter",
-  NO_REPLAY_RETRACTED: "it is a retraction; use offerRetractions to resend all dead retractions of its sink",
+  NO_REPLAY_RETRACTED: "it is a retraction; resend all dead retractions of its sink instead",
   NO_REPLAY_PAYLOAD: "its payload was not kept; discard it, and backfill its monitor to that sink",
 } as const
 

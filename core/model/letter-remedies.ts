@@ -4,7 +4,7 @@ const MONITOR_FAILED =
   "The monitor failed on these events, so they may not match. Correct it. A replay of the group then sends only the matches."
 
 /** What to do about a group of dead letters, by its code. */
-export const LETTER_REMEDIES: Readonly<Record<string, string>> = {
+const LETTER_REMEDIES: Readonly<Record<string, string>> = {
   sink_down: "They are sent when the receiver recovers.",
   behind_retraction: "Make the receiver accept retractions, then replay.",
   transient: "Replay when the receiver has recovered.",
@@ -21,3 +21,16 @@ export const LETTER_REMEDIES: Readonly<Record<string, string>> = {
     "No ledger gets these payments until you decide. Send or discard each one. A replay of the group sends none.",
   permanent: "Fix the sink or its receiver, then replay.",
 }
+
+interface Letters {
+  readonly code: string
+  /** How many are matches that still hold. Only those can be replayed. */
+  readonly canonical: number
+  readonly retractions: number
+}
+
+/** What to do about a group of dead letters. */
+export const remedyOf = ({ code, canonical, retractions }: Letters): string | undefined =>
+  canonical + retractions === 0
+    ? "A reorg or a rewind has retracted these matches, so they must not be sent. Discard them."
+    : LETTER_REMEDIES[code]

@@ -2,7 +2,7 @@
 import { mkdirSync } from "node:fs"
 import { DatabaseSync } from "node:sqlite"
 import { NodeRuntime } from "@effect/platform-node"
-import { Effect, Layer, Redacted, Stream } from "effect"
+import { Console, Effect, Layer, Redacted, Stream } from "effect"
 import { Feed } from "blockwatcher"
 import { GraphqlServer } from "blockwatcher/server"
 import { monitors, sales } from "./monitors.ts"
@@ -24,9 +24,13 @@ const follow = Stream.suspend(() =>
 )
 
 const server = GraphqlServer.layer({
-  port: Number(process.env["PORT"] ?? 4000),
+  port: Number(process.env["BLOCKWATCHER_PORT"] ?? 4000),
   authenticate: async (token) =>
     Redacted.value(token) === PAGE_TOKEN ? { name: "storefront", scope: "subscribe", monitors: [sales.id] } : null,
 })
 
-follow.pipe(Effect.provide(Layer.provideMerge(server, runtime)), NodeRuntime.runMain)
+const printPage = GraphqlServer.use(({ url }) =>
+  Console.log(`Open ${import.meta.resolve("./sales.html")}?port=${new URL(url).port}`),
+)
+
+printPage.pipe(Effect.andThen(follow), Effect.provide(Layer.provideMerge(server, runtime)), NodeRuntime.runMain)

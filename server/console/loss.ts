@@ -88,6 +88,10 @@ const readingOf = (event: Event): Reading | undefined => {
 /** Whether a match compares a balance with earlier ones, so that its alert may be a loss. */
 export const hasBalance = ({ event }: LossMatch): boolean => readingOf(event as Event) !== undefined
 
+/** Whether a match's amount is all that a balance has lost so far, and so includes those of its alert's earlier matches. */
+export const isRunningTotal = (match: LossMatch): boolean =>
+  match.message.amount !== null && readingOf(match.event as Event)?.name !== undefined
+
 /** Finds the decimals and the unit of a message's amount, which outlive its monitor. That of a spend is its `value`. */
 const unitOf = ({ message: { amount }, event }: LossMatch, fall: string) => {
   const raw = BigInt((event as { readonly value?: string }).value ?? fall)
@@ -127,7 +131,7 @@ export const lossOf = <Match extends LossMatch>(story: ReadonlyArray<Match>) => 
   const [drain] = (worst.peaks ?? [])
     .filter(({ fall }) => BigInt(fall) * 4n > BigInt(worst.highest.fall) * 5n)
     .toSorted((a, b) => largestFirst(a.fall, b.fall))
-  return { ...worst, readings, receivers, rest, drain, hasMore, unit: unitOf(worst.match, worst.highest.fall) }
+  return { ...worst, readings, falls, receivers, rest, drain, hasMore, unit: unitOf(worst.match, worst.highest.fall) }
 }
 
 export type Loss<Match extends LossMatch> = NonNullable<ReturnType<typeof lossOf<Match>>>

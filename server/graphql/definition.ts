@@ -30,6 +30,13 @@ const HOW_TO_GIVE: Partial<Record<DefinedKind, string>> = {
   monitor: 'write it as in select: { evm_rpc: { event: { address: "0x…", event: "event …" } } }, or give selector',
 }
 
+/** How to give the plugin or the selector that an input lacks. Each source has selectors of its own. */
+const howToGive = Effect.fnUntraced(function* (kind: DefinedKind, input: ResourceInput) {
+  const source = kind === "monitor" ? yield* sourceOf(input) : undefined
+  if (source === undefined || source === "evm-rpc") return HOW_TO_GIVE[kind]
+  return `the network is read by ${source}, so write select: { ${fieldNameOf(source)}: { … } }, or give selector`
+})
+
 /** Drops the options, writes times as text, and spells `plugin` and `select` as `module`, `config` and `selector`. */
 const respell = Effect.fnUntraced(function* (
   { pluginInputs }: GraphqlContext,
@@ -46,7 +53,9 @@ const respell = Effect.fnUntraced(function* (
   if (!isGiven(typed)) {
     // Core knows only the other spelling, and would name that.
     const isMissing = verb === "put" && other.length === 0 && pluginInputs[kind] !== undefined
-    return isMissing ? yield* refuse(`is missing; ${HOW_TO_GIVE[kind]}`) : keys
+    // Without its network, a monitor's selector cannot be advised on. Core then names the network.
+    if (!isMissing || (kind === "monitor" && (yield* sourceOf(input)) === undefined)) return keys
+    return yield* refuse(`is missing; ${yield* howToGive(kind, input)}`)
   }
   if (other.length > 0) return yield* refuse(`is another spelling of ${other.join(" and ")}; give only one of them`)
   if (!isPlainObject(typed)) return yield* refuse("cannot be reset as a whole; set its keys to null")

@@ -89,6 +89,11 @@ export const eventStreams: Plugin<GraphqlContext> = {
     if (writer === undefined || resultProcessor === undefined) return
     // A refusal is an event stream only if the client accepts nothing else.
     if (!isAsyncIterable(result) && request.headers.get("accept") !== "text/event-stream") return
-    setResultProcessor((events, api, type) => resultProcessor(events, writer.connect(api), type), "text/event-stream")
+    setResultProcessor((events, api, type) => {
+      const response = resultProcessor(events, writer.connect(api), type) as Response
+      // Otherwise nginx holds events back until its buffer is full.
+      response.headers.set("x-accel-buffering", "no")
+      return response
+    }, "text/event-stream")
   },
 }

@@ -25,9 +25,17 @@ const QUOTED_ENUM = /^Enum "\w+" cannot represent non-enum value: ".*\?$/s
 /** The error for text without its quotes, which GraphQL reads as an enum's value or a number. */
 const UNQUOTED_TEXT = /^(?:String|ID) cannot represent [\w -]*value: [\w.+-]+$/
 
+/** Text without its quotes that begins with a digit or has a dash, such as an address, is read as a broken number. */
+const BROKEN_NUMBER = /^Syntax Error: Invalid number, .*"\.$/
+
+/** The error for a word where a definition must begin, as when a field is written without its operation. */
+const STRAY_NAME = /^Syntax Error: Unexpected Name "/
+
 const hideIn = (message: string): string => {
   const hidden = QUOTING.reduce((text, pattern) => text.replace(pattern, `$1${MASK}$2`), message)
   if (UNQUOTED_TEXT.test(message)) return `${hidden}. Write it in quotes.`
+  if (BROKEN_NUMBER.test(message)) return `${hidden} Write text such as an address or an ID in quotes.`
+  if (STRAY_NAME.test(message)) return `${hidden} An operation begins with "query", "mutation", "subscription" or "{".`
   return QUOTED_ENUM.test(message) ? `${hidden} Write it without quotes.` : hidden
 }
 

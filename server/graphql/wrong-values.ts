@@ -18,6 +18,7 @@ import {
   isListType,
   isValueNode,
   Kind,
+  OperationTypeNode,
   typeFromAST,
   TypeInfo,
   type VariableDefinitionNode,
@@ -63,10 +64,13 @@ const fixFor = (expected: GraphQLInputType, isObject: boolean): string | undefin
   return `${isObject ? "" : "Write an object in braces. "}Its keys can be ${namesOf(Object.values(type.getFields()))}.`
 }
 
+const INT_RANGE = "Write a number between -2,147,483,648 and 2,147,483,647."
+
 /** An error's message without its input, and with the fix unless it has one. */
 const explained = (error: GraphQLError, type: GraphQLInputType, isObject: boolean): string => {
   const { message } = withoutInput(error)
-  const fix = /\bquotes\.$/.test(message) ? undefined : fixFor(type, isObject)
+  if (/\bquotes\.$/.test(message)) return message
+  const fix = message.includes("non 32-bit") ? INT_RANGE : fixFor(type, isObject)
   return fix === undefined ? message : `${message}${/[.?]$/.test(message) ? "" : "."} ${fix}`
 }
 
@@ -77,15 +81,25 @@ const stepOf = (node: ASTNode, key: unknown): string | number | undefined => {
   return isValueNode(node) && typeof key === "number" ? key : undefined
 }
 
-/** Explains the errors of validation that are about a value in the operation's text. */
+/** The kind of operation that has a field at its root. */
+const operationWith = (schema: GraphQLSchema, field: string): OperationTypeNode | undefined =>
+  Object.values(OperationTypeNode).find((kind) => schema.getRootType(kind)?.getFields()[field] !== undefined)
+
+/** Explains the errors of validation that are about a value in the operation's text, or about the kind of operation. */
 const explainLiterals = (schema: GraphQLSchema, document: DocumentNode, errors: ReadonlyArray<GraphQLError>) => {
   const byNode = Map.groupBy(errors, ({ nodes }) => (nodes?.length === 1 ? nodes[0] : undefined))
   const messages = new Map<GraphQLError, string>()
   const types = new TypeInfo(schema)
   const path: Array<string | number> = []
+  const isRoot = (type: unknown) => Object.values(OperationTypeNode).some((kind) => schema.getRootType(kind) === type)
   const enter = (node: ASTNode, key: unknown): void => {
     const step = stepOf(node, key)
     if (step !== undefined) path.push(step)
+    if (node.kind === Kind.FIELD && types.getFieldDef() == null && isRoot(types.getParentType())) {
+      const kind = operationWith(schema, node.name.value)
+      const message = `"${node.name.value}" is a ${kind}. Begin the operation with the word "${kind}".`
+      if (kind !== undefined) for (const error of byNode.get(node) ?? []) messages.set(error, message)
+    }
     const isKey = node.kind === Kind.OBJECT_FIELD
     if (!isKey && (!isValueNode(node) || node.kind === Kind.VARIABLE)) return
     // At a list, the input type is already that of its items.

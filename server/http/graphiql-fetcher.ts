@@ -11,6 +11,11 @@ const makeFetcher = ({ withToken, onOutcome }) => {
   // The page's own path also holds behind a proxy with a prefix.
   const endpoint = location.origin + location.pathname
 
+  const NO_ANSWER = "The server does not answer."
+
+  /** The last position of each subscription. It outlasts a run that cannot connect. */
+  const positions = new Map()
+
   const post = async (operation, { authorization = null, ...headers }) => {
     const response = await fetch(endpoint, {
       method: "POST",
@@ -21,15 +26,17 @@ const makeFetcher = ({ withToken, onOutcome }) => {
         ...session.credentials(authorization),
       },
       body: JSON.stringify(operation),
-    })
+    }).catch(() => null)
+    if (response === null) return { errors: [{ message: NO_ANSWER }] }
     onOutcome(response.ok)
-    return response.json()
+    // A proxy answers with a page of its own.
+    return response.json().catch(() => ({ errors: [{ message: NO_ANSWER + " The status is " + response.status + "." }] }))
   }
 
-  const connectionLost = (reason, position) => {
-    const cause = reason === "" ? "" : " (" + reason + ")"
+  const connectionLost = (wasOpen, reason, position) => {
+    const cause = wasOpen ? "Connection lost" + (reason === "" ? "." : " (" + reason + ").") : NO_ANSWER
     const resume = position === undefined ? "" : ' To miss nothing, pass this position as "after".'
-    return { message: "Connection lost" + cause + ". Run the subscription again." + resume, extensions: { position } }
+    return { message: cause + " Run the subscription again." + resume, extensions: { position } }
   }
 
   const subscribe = (operation, headers, observer) => {
@@ -45,14 +52,18 @@ const makeFetcher = ({ withToken, onOutcome }) => {
       if (errors !== undefined) observer.next({ errors })
       observer.complete()
     }
-    let position
-    socket.onopen = () => send({ type: "connection_init" })
+    const name = operation.operationName ?? operation.query
+    let wasOpen = false
+    socket.onopen = () => {
+      wasOpen = true
+      send({ type: "connection_init" })
+    }
     socket.onmessage = ({ data }) => {
       const { type, payload } = JSON.parse(data)
       if (type === "connection_ack") {
         send({ type: "subscribe", id: "1", payload: { ...operation, extensions: { headers } } })
       } else if (type === "next") {
-        position = Object.values(payload.data ?? {})[0]?.position ?? position
+        positions.set(name, Object.values(payload.data ?? {})[0]?.position ?? positions.get(name))
         observer.next(payload)
       } else if (type === "ping") {
         send({ type: "pong", payload })
@@ -61,7 +72,7 @@ const makeFetcher = ({ withToken, onOutcome }) => {
         end(payload)
       }
     }
-    socket.onclose = ({ reason }) => end([connectionLost(reason, position)])
+    socket.onclose = ({ reason }) => end([connectionLost(wasOpen, reason, positions.get(name))])
     return { unsubscribe }
   }
 

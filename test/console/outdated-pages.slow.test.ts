@@ -10,6 +10,8 @@ import { THIEF } from "../../server/devnet/theft.ts"
 import { deployToken, TOKEN_ADDRESS } from "../../server/devnet/token.ts"
 import { makeWallet } from "../../server/devnet/wallet.ts"
 import { ACCOUNT, anvil } from "../support/anvil.ts"
+import { usd } from "../support/constants.ts"
+import { callData } from "../support/standard-contracts.ts"
 import { waitForCheckpoint } from "../support/network.ts"
 import { fill, openCard, press, useConsole } from "./support.ts"
 
@@ -80,11 +82,16 @@ it("says on a transaction's page that a reorg has undone it", async () => {
   await sample(5)
   await sees(page, "A reorg has undone it")
   assert.strictEqual(await page.getByText(/Succeeded|Who lost and gained/).count(), 0)
+
+  await page.reload()
+  await sees(page, "A reorg has undone it")
 })
 
 it("links a retracted transfer and a retracted alarm to the matches that have replaced them", async () => {
   const pages = await Promise.all(theft.matches.map((id) => app.open(paths.match(id))))
   for (const page of pages) await sees(page, "It no longer holds")
+  const transaction = await app.open(paths.transaction("devnet", theft.hash))
+  await sees(transaction, "A reorg has undone it")
   assert.strictEqual(await steal(), theft.hash)
   await sample()
   const current = await theftMatches()
@@ -93,6 +100,42 @@ it("links a retracted transfer and a retracted alarm to the matches that have re
     assert.strictEqual(await link.getAttribute("href"), `#${paths.match(current[i])}`)
     assert.strictEqual(await page.getByText("It no longer holds").count(), 0)
   }
+  await transaction.bringToFront()
+  await sees(transaction, "Who lost and gained")
+})
+
+it("loads a transaction that was opened while the server was down, once it is back", async () => {
+  const page = await app.open("/")
+  let isDown = true
+  await page.route("**/graphql", (route) => (isDown ? route.abort() : route.continue()))
+  await page.goto(`${app.consoleUrl}#${paths.transaction("devnet", theft.hash)}`)
+  await sees(page, "This could not be read")
+  isDown = false
+  // The server reports a change to each new connection, as it does for this edit.
+  await app.api(`mutation { putList(input: { id: "any", values: [] }) { id } }`)
+  await sees(page, "Who lost and gained")
+})
+
+it("shows the amount in a token's call with its unit", async () => {
+  const data = callData("transfer(address,uint256)", THIEF, usd(3_239))
+  const hash = await chain.client.sendTransaction({ account: ACCOUNT, to: TOKEN_ADDRESS, data })
+  await sample()
+  const page = await app.open(paths.transaction("devnet", hash))
+  await page
+    .getByRole("definition")
+    .filter({ hasText: /^3,239 .*DEVD$/ })
+    .waitFor()
+})
+
+it("offers presets and the event Transfer for a token that is already watched", async () => {
+  const add = `[{ network: "devnet", address: "${TOKEN_ADDRESS}" }]`
+  await app.api(`mutation { putWatch(input: { id: "token", addresses: ${add} }) { id } }`)
+  const page = await app.open(paths.newMonitor({ network: "devnet", address: TOKEN_ADDRESS }))
+  await sees(page, "It is already in the watch token")
+  await page.getByRole("checkbox", { name: /Large transfer/ }).waitFor()
+  await page.getByText("Write your own").first().click()
+  await page.getByRole("checkbox", { name: /^Transfer ?\(/ }).waitFor()
+  await app.api(`mutation { deleteWatch(id: "token") }`)
 })
 
 /** Opens the reserve's limits, and returns the page and the function that saves a percentage. */

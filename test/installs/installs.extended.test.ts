@@ -199,11 +199,13 @@ describe("the package's declarations", () => {
 
   it("compile the example of NFT owners, which then serves its page's token", async () => {
     tarball.copy("examples/nft-market", "nft-market")
+    // Its simulated chain is only in a checkout.
+    await rm(tarball.path("nft-market/demo.ts"))
     tarball.write("nft-market.json", tsconfigOf(["nft-market"]))
     assert.strictEqual(await tarball.run([TSC, "-p", "nft-market.json"]), "")
 
     const [port, contract] = [await freePort(), `0x${"1".repeat(40)}`]
-    const variables = { RPC_URL: anvil.url, COLLECTION: contract, MARKET: contract, PORT: `${port}` }
+    const variables = { RPC_URL: anvil.url, COLLECTION: contract, MARKET: contract, BLOCKWATCHER_PORT: `${port}` }
     const program = new Project("nft-market").start(["node", tarball.path("nft-market/main.ts")], variables)
     const url = `http://127.0.0.1:${port}/graphql?query={me{name}}&subscribe_token=storefront-public-token`
     await vi.waitFor(async () => assert.include(await (await fetch(url)).text(), '"storefront"'), 120_000)

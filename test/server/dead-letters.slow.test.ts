@@ -276,7 +276,7 @@ describe("blockwatcher dead-letters", () => {
           1,
           [
             "0 delivered, 0 failed, 3 skipped",
-            `skipped: sink "a" is paused (by an operator); call resumeSink, then try again`,
+            `skipped: sink "a" is paused (by an operator); resume it, then try again`,
             "",
           ],
         ],

@@ -296,6 +296,14 @@ describe("GraphiQL in a browser", () => {
         await shows(page, "Connection lost")
         await shows(page, `"position": "${item.position}"`)
         await button(page, "Execute").waitFor()
+
+        await openTab(page, "Overview")
+        await execute(page)
+        await shows(page, "The server does not answer")
+        await openTab(page, "Feed")
+        await execute(page)
+        await shows(page, "The server does not answer")
+        await shows(page, `"position": "${item.position}"`)
       })
     }).pipe(Effect.scoped),
   )

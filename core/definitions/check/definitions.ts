@@ -282,6 +282,7 @@ const futureSinksOf = (
   const refusedIds = new Set(refusedInputs.map((input) => fieldOf(input, "id")))
   return {
     has: (id) => modules.has(id) || storedSinks.get(id) !== undefined || refusedIds.has(id),
+    ids: () => [...new Set([...storedSinks.all().map(({ definition }) => definition.id), ...modules.keys()])],
     isDestination: (id) => {
       const module = modules.get(id)
       if (module === undefined) return refusedIds.has(id) || catalog.isDestination(id)

@@ -172,7 +172,7 @@ export const checkLists = Effect.fnUntraced(function* (
       .filter(({ list }) => !catalog.lists.all.has(list) && !ids.has(list))
       .map(({ list, path, span }) => ({
         path,
-        message: `there is no list "${list}"; create it with putList or in lists/`,
+        message: `there is no list "${list}"; create the list first`,
         ...span,
       }))
     const problems = Array.dedupe([...missing, ...(yield* checkMembers(monitor, "check"))])

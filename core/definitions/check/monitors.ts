@@ -27,6 +27,7 @@ import {
 } from "../compile/monitor.ts"
 import { keptRevision } from "../compile/respelling.ts"
 import { keptUnread } from "../consequences/unread-blocks.ts"
+import { whichExist } from "../error.ts"
 import { decodeDefinition } from "../input/decode-definition.ts"
 import { type CheckContext, type Checked, fieldOf, type FutureNetworks } from "./context.ts"
 import { missingPlugin } from "./networks-and-sinks.ts"
@@ -105,7 +106,7 @@ const findPlugin = ({ catalog, plugins }: CheckContext, networks: FutureNetworks
   const source = networks.get(id)
   if (source === null) return {}
   if (source === undefined) {
-    const state = catalog.deleting.has(id) ? "is being deleted" : "does not exist"
+    const state = catalog.deleting.has(id) ? "is being deleted" : `does not exist; ${whichExist([...networks.keys()])}`
     return { problem: { path: "network", message: `network "${id}" ${state}` } }
   }
   const plugin = pluginOfNetwork(plugins, source)

@@ -4,11 +4,13 @@ import type { Problem } from "../../model/problem.ts"
 import { ResourceId } from "../../model/resource.ts"
 import { endOf, RouteDefinition, SilenceDefinition, startOf } from "../../model/routing.ts"
 import type { Stored } from "../../storage/stored.ts"
+import { whichExist } from "../error.ts"
 import { decodeDefinition } from "../input/decode-definition.ts"
 
 /** The sinks as they will be once a set of definitions is stored. */
 export interface FutureSinks {
   readonly has: (id: string) => boolean
+  readonly ids: () => ReadonlyArray<string>
   /** Whether a sink is a destination. It is also true for a sink that is refused for a problem of its own. */
   readonly isDestination: (id: string) => boolean
 }
@@ -26,7 +28,7 @@ export const namedSinkProblems = (
   return (Array.isArray(written) ? written : [written]).flatMap((id: unknown, i) => {
     if (!isId(id)) return []
     const messages = [
-      sinks.has(id) ? refusal(id) : `there is no sink "${id}"`,
+      sinks.has(id) ? refusal(id) : `there is no sink "${id}"; ${whichExist(sinks.ids())}`,
       named.has(id) ? `"${id}" is named twice` : null,
     ]
     named.add(id)

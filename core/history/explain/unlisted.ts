@@ -15,7 +15,7 @@ import { backfillCommand, type Explained, type Unseen } from "./history.ts"
 export const lateMemberAdvice = ({ definition, compiled, sinks }: Explained, primary: number): string =>
   compiled.gate === null
     ? `run ${backfillCommand(definition.id, primary, sinks)}`
-    : "add the value again with changeList, and pass a time before this block as `since`"
+    : "add the value to the list again, with a time before this block as its `since`"
 
 const isHit = ({ compiled: { lists, predicate } }: Explained, fields: Fields, primary: number, timeline: Timeline) => {
   try {

@@ -29,7 +29,7 @@ export const readinessOf = (catalog: Catalog, sinks: SinkRegistry, network: stri
     const { error, paused, isDurable } = sinks.handle(sink)
     if (error === null) continue
     if (paused === null && !isDurable) {
-      const detail = `${error}; call pauseSink to let the network continue; the sink's deliveries then become dead letters`
+      const detail = `${error}; pause the sink to let the network continue; the sink's deliveries then become dead letters`
       return { _tag: "Waiting", condition: { code: "network_held", sink, detail } }
     }
     const what = isDurable ? "wait in its durable buffer" : "become dead letters"

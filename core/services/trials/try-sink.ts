@@ -84,7 +84,7 @@ export const makeSinkTrials = Effect.gen(function* () {
         if (plugins.sink(module)?.destination !== true && sendTest === undefined) {
           return unknown(`nothing was sent: the receiver of this ${module} sink could take a test for a match`)
         }
-        if (sinks.handle(id).paused !== null) return unknown("nothing was sent: the sink is paused; call resumeSink")
+        if (sinks.handle(id).paused !== null) return unknown("nothing was sent: the sink is paused; resume it first")
         if (sendTest !== undefined) {
           return yield* sendTest.pipe(
             Effect.match({ onFailure: checkOf, onSuccess: (reason): SinkCheck => ({ result: "GOOD", reason }) }),

@@ -182,8 +182,10 @@ export const letterSql = {
     WHERE d.network = $1 AND d.sink = $2 AND d.died > 0 AND d.kind = 'retracted' AND NOT EXISTS (SELECT 1 ${LATER_LIFE})
     ORDER BY d.died LIMIT $3`,
   requeueDeadRetractions: sql`${REQUEUE} WHERE seq ${anyOf("$1")}`,
+  // Those that are resent automatically stay dead letters, with their age. They too go before a match with their id.
   reviveDead: sql`${REQUEUE} WHERE seq ${among(sql`SELECT d.seq FROM deliveries d ${indexedBy("deliveries_dead_retracted")} ${MATCH_OF}
     WHERE d.network = $1 AND d.kind = 'retracted' AND d.died IS NOT NULL AND (d.primary_pos, d.secondary_pos) >= ($2, $3)
+    AND (coalesce(d.cause, '') <> 'transient' OR ${MAY_MISS_LATER_LIFE})
     AND NOT EXISTS (SELECT 1 ${LATER_LIFE}) ORDER BY d.primary_pos, d.secondary_pos LIMIT $4`)}`,
 }
 

@@ -43,7 +43,12 @@ export const startMarket = Effect.gen(function* () {
   /** The moves of each canonical block after block 0. */
   const blocks: Array<ReadonlyArray<Move>> = []
   const [cwd, node, port] = yield* Effect.all([temporaryFolder, simulatedNode(chain), wait(freePort)])
-  const env = { RPC_URL: node.url, COLLECTION: addressOf(COLLECTION), MARKET: addressOf(MARKET), PORT: `${port}` }
+  const env = {
+    RPC_URL: node.url,
+    COLLECTION: addressOf(COLLECTION),
+    MARKET: addressOf(MARKET),
+    BLOCKWATCHER_PORT: `${port}`,
+  }
 
   // A project of its own, so that a test can edit the example as a release would.
   cpSync(EXAMPLE, cwd, { recursive: true })
@@ -77,11 +82,11 @@ export const startMarket = Effect.gen(function* () {
 
   /** Opens the page from another origin than the API's. */
   const openPage = Effect.gen(function* () {
-    const html = readFileSync(join(EXAMPLE, "sales.html"), "utf8").replace(":4000/", `:${port}/`)
+    const html = readFileSync(join(EXAMPLE, "sales.html"), "utf8")
     const url = yield* listen((_, response) => response.setHeader("content-type", "text/html").end(html))
     const { context } = yield* launchBrowser
     const page = yield* wait(() => context.newPage())
-    yield* wait(() => page.goto(url))
+    yield* wait(() => page.goto(`${url}?port=${port}`))
     const lines = wait(() => page.getByRole("listitem").allTextContents())
     const status = wait(() => page.getByRole("status").innerText())
     return {

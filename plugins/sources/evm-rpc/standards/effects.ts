@@ -22,6 +22,12 @@ const CANCELLATIONS = QUEUE_TERMS.flatMap(({ cancellations }) => ofKind("other",
 
 export const effectOf = byFunction(Object.fromEntries([...EFFECTS, ...CANCELLATIONS]))
 
+/** The index of the argument that is an amount of a token, if the call has one. */
+export const amountIndexOf = (input: string): number | undefined => {
+  const [, index] = /\{(\d+):amount\}/.exec(effectOf(input)?.[1].text ?? "") ?? []
+  return index === undefined ? undefined : Number(index)
+}
+
 /** The token whose amount a call names, if it does. Permit2 takes it as an argument. */
 export const tokenOfCall = ({ via, to, input }: { via: string; to: string; input: string }): string | null => {
   const [signature, effect] = effectOf(input) ?? []

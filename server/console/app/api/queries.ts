@@ -48,9 +48,15 @@ export const queryClient: QueryClient = new QueryClient({
   },
 })
 
-/** Reads the visible live queries again. */
+/** Reads the visible live queries again, and the others if the server did not answer them. */
 export const refresh = (options?: { readonly cancelRefetch: boolean }): Promise<void> =>
-  queryClient.invalidateQueries({ predicate: ({ meta }) => meta?.isLive === true }, options)
+  queryClient.invalidateQueries(
+    {
+      predicate: ({ meta, state }) =>
+        meta?.isLive === true || (state.data === undefined && state.error?.code === "UNREACHABLE"),
+    },
+    options,
+  )
 
 interface QueryOptions {
   /** Also reads it again at this interval, in ms, while the page is visible. For numbers that no change announces. */

@@ -1,5 +1,6 @@
 import { useSyncExternalStore } from "react"
 import { useLocation, useSearch } from "wouter"
+import { keepPlace } from "./place.ts"
 
 /* The view is in the URL's fragment, so the server has one page, at any path prefix. */
 
@@ -10,8 +11,19 @@ const subscribe = (listener: () => void) => {
 
 const part = (index: 1 | 2) => /^#?([^?]*)\??(.*)$/s.exec(location.hash)![index]!
 
+/** The list from which the reader came to this page, with its filters, such as `/matches?search=0x…`. */
+const lastList = (): string | undefined => history.state?.list
+
+/** The view of a list as the reader has left it, if they came from there. */
+export const asLeft = (path: string): string => (lastList()?.startsWith(`${path}?`) ? lastList()! : path)
+
 const navigate = (to: string, { replace = false } = {}): void => {
-  history[replace ? "replaceState" : "pushState"](null, "", `#${to}`)
+  if (replace) history.replaceState({ list: lastList() }, "", `#${to}`)
+  else {
+    keepPlace(`#${to}`)
+    const isList = part(1).lastIndexOf("/") <= 0
+    history.pushState({ list: isList ? location.hash.slice(1) : lastList() }, "", `#${to}`)
+  }
   dispatchEvent(new HashChangeEvent("hashchange"))
 }
 

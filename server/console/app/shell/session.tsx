@@ -45,7 +45,14 @@ const readWithNewToken = () => {
 session.onChange(readWithNewToken)
 session.onLink((problem) => (problem === null ? readWithNewToken() : linkProblem.set(problem)))
 
-const SignIn = ({ isChecking, onToken }: { readonly isChecking: boolean; readonly onToken: () => void }) => {
+interface SignInProps {
+  /** Why the token that was given does not sign in. */
+  readonly refusal: string
+  readonly isChecking: boolean
+  readonly onToken: () => void
+}
+
+const SignIn = ({ refusal, isChecking, onToken }: SignInProps) => {
   const [token, setText] = useState("")
   const [isRemembered, setRemembered] = useState(false)
   const [isEdited, setEdited] = useState(false)
@@ -78,7 +85,7 @@ const SignIn = ({ isChecking, onToken }: { readonly isChecking: boolean; readonl
           value={token}
           onChange={(value) => (setText(value), setEdited(true))}
           description="The server's API token, or a named token with at least the scope read."
-          error={hasToken() && !isEdited && !isChecking ? "The server does not accept this token." : undefined}
+          error={hasToken() && !isEdited && !isChecking ? refusal : undefined}
         />
         <Checkbox isSelected={isRemembered} onChange={setRemembered}>
           Remember it in this browser
@@ -101,24 +108,32 @@ export const Session = ({ children }: { readonly children: ReactNode }) => {
     queryFn: async () => {
       await session.ready
       return request(ME, {}, AbortSignal.timeout(CHECK_MS)).then(
-        // A token with the scope subscribe can read none of the pages.
-        ({ me }) => (me.scope === "SUBSCRIBE" ? null : me),
+        ({ me }) => me,
         (error) => (error.code === "UNAUTHENTICATED" ? null : Promise.reject(error)),
       )
     },
-    refetchInterval: ({ state }) => state.data !== null && (state.status === "error" ? 2_000 : CHECK_MS),
+    refetchInterval: ({ state }) =>
+      state.data !== null && state.data?.scope !== "SUBSCRIBE" && (state.status === "error" ? 2_000 : CHECK_MS),
   })
   const problem = useStore(linkProblem)
-  const isSignedIn = query.data != null
+  const isForFeed = query.data?.scope === "SUBSCRIBE"
+  const isSignedIn = query.data != null && !isForFeed
   useEffect(() => {
     if (problem === null || !isSignedIn) return
     // A server without tokens needs no link.
     if (hasToken()) toast(`${problem} You are still signed in.`, "bad")
     linkProblem.set(null)
   }, [problem, isSignedIn])
-  if (query.data === null) {
+  if (query.data === null || isForFeed) {
+    const refusal = isForFeed
+      ? "This token has the scope subscribe, which can read no page. Use one with at least the scope read."
+      : "The server does not accept this token."
     return (
-      <SignIn isChecking={query.isFetching} onToken={() => void queryClient.refetchQueries({ queryKey: CALLER })} />
+      <SignIn
+        refusal={refusal}
+        isChecking={query.isFetching}
+        onToken={() => void queryClient.refetchQueries({ queryKey: CALLER })}
+      />
     )
   }
   if (query.data !== undefined) return <CallerContext value={query.data}>{children}</CallerContext>

@@ -51,7 +51,7 @@ export const Shell = () => {
   useRefreshOnChanges()
   useKeptFocus()
   const [path] = useLocation()
-  const nameOf = useAddressNames()
+  const names = useAddressNames()
   const isLost = useStore(connection) === "lost"
   return (
     <div className="shell" data-lost={isLost || undefined}>
@@ -67,7 +67,7 @@ export const Shell = () => {
         )}
         <PageBoundary key={path}>
           <Suspense fallback={<Loading />}>
-            <AddressNames value={nameOf}>
+            <AddressNames value={names}>
               <Pages />
             </AddressNames>
           </Suspense>

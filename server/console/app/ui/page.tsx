@@ -1,5 +1,7 @@
 import { type ReactNode, useEffect, useId, useRef } from "react"
 import { Link } from "wouter"
+import { asLeft } from "../shell/location.ts"
+import { returnToPlace } from "../shell/place.ts"
 
 interface PageProps {
   readonly title: string
@@ -17,6 +19,7 @@ export const Page = ({ title, parent, badges, description, actions, children }: 
     // The keyboard and screen readers continue at the new page, unless one of its fields has taken the focus.
     if (document.activeElement?.closest("main") == null) heading.current?.focus({ preventScroll: true })
     scrollTo(0, 0)
+    return returnToPlace()
   }, [])
   return (
     <div className="page">
@@ -24,7 +27,7 @@ export const Page = ({ title, parent, badges, description, actions, children }: 
       <div className="page-header">
         <div>
           {parent && (
-            <Link href={parent.href} className="page-parent">
+            <Link href={asLeft(parent.href)} className="page-parent">
               {parent.title}
             </Link>
           )}

@@ -2,8 +2,10 @@ import { useState } from "react"
 import { ComboBox, FieldError, Input, Label, ListBox, ListBoxItem, Popover, Text } from "react-aria-components"
 import { graphql } from "../api/graphql.ts"
 import { useApi } from "../api/queries.ts"
+import { request } from "../api/request.ts"
 import { Select } from "./fields.tsx"
 import { useSettled } from "./typing.ts"
+import { formatInteger } from "./values.tsx"
 import "./pickers.css"
 
 interface Props {
@@ -33,9 +35,10 @@ const SINKS = graphql(`
   }
 `)
 
-const MONITORS = graphql(`
+export const MONITORS = graphql(`
   query MonitorChoices($text: String) {
-    searchMonitors(text: $text, first: 20) {
+    searchMonitors(text: $text, first: 100) {
+      totalCount
       edges {
         node {
           id
@@ -108,6 +111,7 @@ export const MonitorPicker = ({
   const text = useSettled(typed ?? "")
   const query = useApi(MONITORS, { text }, { enabled: isFocused, keepPrevious: true })
   const found = query.data?.searchMonitors.edges.map(({ node }) => node) ?? []
+  const unlisted = (query.data?.searchMonitors.totalCount ?? 0) - found.length
   const chosen = useApi(MONITOR, { id: value }, { enabled: value !== "" })
   const isUnpicked = isAdding && typed !== null
   // The error waits until the form is sent. Shown when the focus leaves, it would move the button that is being pressed.
@@ -119,9 +123,17 @@ export const MonitorPicker = ({
     setRefused(false)
     if (id !== value) onChange(id)
   }
+  /** Takes the monitor whose id or title was typed. Otherwise it takes the best result if it may, or the text as an id. */
+  const chooseTyped = async (name: string, takesBest: boolean) => {
+    const data = isCurrent ? query.data : await request(MONITORS, { text: name }).catch(() => undefined)
+    const monitors = data?.searchMonitors.edges.map(({ node }) => node) ?? []
+    const named =
+      monitors.find(({ id }) => id === name) ?? monitors.find(({ title }) => title.toLowerCase() === name.toLowerCase())
+    choose((named ?? (takesBest ? monitors[0] : undefined))?.id ?? name)
+  }
   const changeFocus = (hasFocus: boolean) => {
     setFocused(hasFocus)
-    if (!hasFocus && !isAdding && typed !== null) choose(typed.trim())
+    if (!hasFocus && !isAdding && typed !== null) void chooseTyped(typed.trim(), false)
   }
   return (
     <ComboBox
@@ -137,12 +149,10 @@ export const MonitorPicker = ({
       onKeyDown={(event) => {
         const { key, target } = event
         if (key === "Escape") choose(value)
-        // Enter without a highlighted option takes the monitor with the typed id, or the best result.
         if (key !== "Enter" || !typed || (target as Element).hasAttribute("aria-activedescendant")) return
         // It must not also send the form.
         event.preventDefault()
-        const id = typed.trim()
-        choose(isCurrent && !found.some((monitor) => monitor.id === id) ? (found[0]?.id ?? id) : id)
+        void chooseTyped(typed.trim(), isCurrent)
       }}
     >
       <Label className={isLabelHidden ? "visually-hidden" : "label"}>{label}</Label>
@@ -174,6 +184,7 @@ export const MonitorPicker = ({
             </ListBoxItem>
           )}
         </ListBox>
+        {unlisted > 0 && <p className="hint">Type to find the other {formatInteger(unlisted)}.</p>}
       </Popover>
     </ComboBox>
   )

@@ -87,7 +87,7 @@ describe("a bulk replay", () => {
         skipped: 4,
         whySkipped: [
           "a dead letter cannot be replayed: its match was retracted, so the receiver must no longer get it; discard the dead letter",
-          "a dead letter cannot be replayed: it is a retraction; use offerRetractions to resend all dead retractions of its sink",
+          "a dead letter cannot be replayed: it is a retraction; resend all dead retractions of its sink instead",
         ],
       })
       assert.deepStrictEqual(a.words(), ["+1", "+2", "+30"])

@@ -157,7 +157,7 @@ describe("a bulk replay", () => {
       )
       assert.deepStrictEqual(
         [...new Set(calls.flatMap(({ whySkipped }) => whySkipped))],
-        [`sink "a" is paused (by an operator); call resumeSink, then try again`],
+        [`sink "a" is paused (by an operator); resume it, then try again`],
       )
       assert.deepInclude(yield* deadLetters.replayAll({ network: "test" }, 2), {
         delivered: 0,

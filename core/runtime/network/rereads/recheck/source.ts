@@ -30,6 +30,6 @@ export const awaitSource = (network: Observed): Effect.Effect<RunningSource | nu
 export const whyStopped = (network: Observed): string => {
   const { state, conditions } = network.activity()
   const error = errorFrom(conditions)
-  if (state === "PAUSED") return "it is paused; call resumeNetwork first"
+  if (state === "PAUSED") return "it is paused; resume it first"
   return `it is ${state}${error === null ? "" : ` (${error})`}; try again when it runs`
 }

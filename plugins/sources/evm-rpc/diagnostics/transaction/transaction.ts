@@ -27,7 +27,7 @@ import { orUnavailable } from "../../../../shared/json-rpc/index.ts"
 import { valuesOf } from "../../../../shared/worded-values.ts"
 import type { Config } from "../../config.ts"
 import { findTransaction, type Mined, NO_HASH } from "../explain/locate.ts"
-import { effectOf, tokenOfCall } from "../../standards/effects.ts"
+import { amountIndexOf, effectOf, tokenOfCall } from "../../standards/effects.ts"
 import { majorTokensOf } from "../../chains/major-tokens.ts"
 import { fetchLatestHeader } from "../../reading/block-reads.ts"
 import type { Chain } from "../../reading/chain.ts"
@@ -42,6 +42,7 @@ import { isWordHex, optionalInteger, ZERO_ADDRESS } from "../../wire/values.ts"
 import { wordCalls } from "../../wording/calls.ts"
 import { type Context, contextOf } from "../../wording/context.ts"
 import type { Token } from "../../wording/event.ts"
+import { markUnverified, tokenAmountText } from "../../wording/tokens.ts"
 import { type Decoder, makeDecoder } from "./decoder.ts"
 import { failuresIn } from "./failures.ts"
 import { revertOf } from "./revert.ts"
@@ -94,7 +95,14 @@ const callsOf = Effect.fnUntraced(function* (reading: Reading, { from, to, value
   )
   const made = Array.from(calls, (call) => ({ ...call, value: `${call.value}`, token: tokenOf(tokenOfCall(call)) }))
   const summary = calls.length > 1 || effectOf(input) ? wordCalls(made, caller, context).text : undefined
-  return [{ signature: decoded.signature, summary, arguments: decoded.values }]
+  const contract = tokenOfCall({ via: "call", to, input })
+  const token = markUnverified(tokenOf(contract), contract, context)
+  const values = decoded.values.map((one, i) =>
+    i === amountIndexOf(input) && one.quantity !== undefined
+      ? { ...one, value: tokenAmountText(one.quantity, token, false) }
+      : one,
+  )
+  return [{ signature: decoded.signature, summary, arguments: values }]
 })
 
 /**

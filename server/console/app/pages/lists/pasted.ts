@@ -1,5 +1,11 @@
 import { decodeTable } from "../../../../../core/base/decode-text.ts"
-import { COMMENT, ERROR_CELL, isHexOrAddress, valueOfNumberedRow } from "../../../../../core/base/list-text/cells.ts"
+import {
+  COMMENT,
+  ERROR_CELL,
+  isAddress,
+  isHexOrAddress,
+  valueOfNumberedRow,
+} from "../../../../../core/base/list-text/cells.ts"
 import { isJson } from "../../../../../core/base/list-text/json.ts"
 import { readListText } from "../../../../../core/base/list-text/read.ts"
 import type { Findings } from "../../../../../core/base/list-text/reading.ts"
@@ -50,6 +56,15 @@ const refused = (...errors: ReadonlyArray<string>): Pasted => ({ values: [], err
 
 const textsOf = ({ first, omitted }: Findings) => (omitted === 0 ? first : [...first, `and ${omitted} more`])
 
+/** Refuses a text in which a value has almost the length of the EVM addresses beside it. No monitor could use its list. */
+const withoutMistyped = (text: string, read: Pasted): Pasted => {
+  const mistyped = read.values.find((value) => /^0x\w{38,42}$/.test(value) && !isAddress(value))
+  if (mistyped === undefined || !read.values.some(isAddress)) return read
+  const line = text.split(/\r\n?|\n/).findIndex((row) => cleaned(row).split(/\W+/).includes(mistyped)) + 1
+  const problem = mistyped.length === 42 ? "is not hex" : `has ${mistyped.length - 2} digits, and an address has 40`
+  return refused(`line ${line}: ${mistyped} ${problem}`)
+}
+
 const readAsSeed = (text: string): Pasted => {
   const { steps, result } = readListText(text)
   steps.forEach(() => {})
@@ -66,7 +81,10 @@ const readAsSeed = (text: string): Pasted => {
 export const readPasted = (text: string): Pasted => {
   if (text.trim() === "") return { values: [], errors: [], notes: [] }
   const listed = isJson(text) ? null : enumerated(text)
-  return listed === null ? readAsSeed(text) : { values: [...new Set(listed)], errors: [], notes: [] }
+  return withoutMistyped(
+    text,
+    listed === null ? readAsSeed(text) : { values: [...new Set(listed)], errors: [], notes: [] },
+  )
 }
 
 const MAX_FILE_MB = 20
@@ -81,7 +99,8 @@ export const readUploaded = async (file: Blob): Promise<Pasted> => {
   if (buffer === null) return refused("could not be read; choose it again")
   const bytes = new Uint8Array(buffer)
   if (WORKBOOKS.has(bytes.subarray(0, 4).join())) return refused("is a workbook or an archive; save it as CSV")
-  return readAsSeed(decodeTable(bytes))
+  const text = decodeTable(bytes)
+  return withoutMistyped(text, readAsSeed(text))
 }
 
 /** The values that are neither hex nor addresses, if others are. They are probably mistakes. */

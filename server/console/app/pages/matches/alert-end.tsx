@@ -5,7 +5,7 @@ import { Badge } from "../../ui/badge.tsx"
 import { LinkButton } from "../../ui/button.tsx"
 import { Loaded } from "../../ui/loaded.tsx"
 import { Notice } from "../../ui/notice.tsx"
-import { ExactTime, formatDuration } from "../../ui/values.tsx"
+import { ExactTime, formatDuration, Time } from "../../ui/values.tsx"
 
 const RESOLUTION = graphql(`
   query Resolution($id: ID!) {
@@ -25,12 +25,31 @@ const RESOLUTION = graphql(`
   }
 `)
 
-/** Says in a badge that a match's alert has ended. It claims a recovery only once its resolution shows one. */
-export const EndBadge = ({ id }: { readonly id: string }) => {
+/** Says that a match's alert has ended, and when. It claims a recovery only once its resolution shows one. */
+export const Ended = ({ id, firedAt }: { readonly id: string; readonly firedAt: string | null }) => {
   const resolution = useApi(RESOLUTION, { id }, { once: true }).data?.match?.resolution
-  if (resolution == null) return <Badge tone="neutral">Ended</Badge>
-  if (resolution.message.lapsed) return <Badge tone="warning">Ended without a sign of recovery</Badge>
-  return <Badge tone="good">Resolved</Badge>
+  const fired = (
+    <>
+      · fired <Time value={firedAt} missing="at an unknown time" />
+    </>
+  )
+  if (resolution == null)
+    return (
+      <>
+        <Badge tone="neutral">Ended</Badge> {fired}
+      </>
+    )
+  if (resolution.message.lapsed)
+    return (
+      <>
+        <Badge tone="warning">Ended without a sign of recovery</Badge> {fired}
+      </>
+    )
+  return (
+    <>
+      <Badge tone="good">Resolved</Badge> <Time value={resolution.time} missing="" /> {fired}
+    </>
+  )
 }
 
 /** How the alert of a firing match ended. That takes a search, so it is not polled. */

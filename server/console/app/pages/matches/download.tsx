@@ -46,6 +46,10 @@ const DownloadDialog = ({ selection, onClose }: { readonly selection: Selection;
         Before you add up amounts, remove the rows that are <code>retracted</code> or whose <code>event.status</code> is{" "}
         <code>reverted</code>. Group by <code>asset_address</code>, because any token can claim a symbol.
       </p>
+      <p>
+        Each step of a loss reports all that is lost so far, so only its largest step counts. In CSV, the other steps
+        have no <code>amount</code>.
+      </p>
       <p className="muted">
         CSV is for spreadsheets: an apostrophe keeps long amounts exact, and text from becoming a formula. JSON has
         every value unchanged.

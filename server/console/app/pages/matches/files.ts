@@ -1,5 +1,6 @@
 /* Reads all matches of a selection, page by page, into a file. */
 import { formatCount } from "../../../../../core/base/format.ts"
+import { isRunningTotal } from "../../../loss.ts"
 import { graphql, type ResultOf } from "../../api/graphql.ts"
 import { request } from "../../api/request.ts"
 import { actionStateOf, showsSink } from "./action-states.ts"
@@ -141,10 +142,19 @@ interface Writer {
 const AMOUNT_COLUMNS = { amount: "number", asset: "text", asset_address: "text" } as const
 
 const csv = (): Writer => {
+  /** For each alert of a loss, the row that has its largest amount. */
+  const totals = new Map<string, number>()
   const columns = new Map<string, number>()
   const columnOf = (title: string) => columns.get(title) ?? columns.set(title, columns.size).size - 1
   const rows: Array<Array<string | undefined>> = []
   const amounts: Array<Match["message"]["amount"]> = []
+  /** Each step of a loss reports all that is lost so far. Only the largest keeps its amount, so that the column adds up. */
+  const keepLargest = (alert: string, row: number) => {
+    const other = totals.get(alert)
+    const isLarger = other === undefined || Number(amounts[row]?.value) > Number(amounts[other]?.value)
+    if (other !== undefined) amounts[isLarger ? other : row] = null
+    if (isLarger) totals.set(alert, row)
+  }
   return {
     add: (match) => {
       const row: Array<string> = []
@@ -154,6 +164,8 @@ const csv = (): Writer => {
       }
       rows.push(row)
       amounts.push(match.message.amount)
+      if (match.alert !== null && !match.retracted && isRunningTotal(match))
+        keepLargest(match.alert.id, rows.length - 1)
     },
     finish: () => {
       for (const [i, row] of rows.entries()) {

@@ -53,7 +53,7 @@ export const Filters = () => {
         type="search"
         label="Search by transaction, address or explorer link"
         isLabelHidden
-        placeholder="Search hash, address or link"
+        placeholder="Search hash, address, name or link"
         value={search}
         onChange={(text) => set({ search: text })}
         action={

@@ -1,3 +1,4 @@
+import { Link } from "wouter"
 import { formatAmount } from "../../../../../core/base/format.ts"
 import { type Loss, type Peak, percentOf } from "../../../loss.ts"
 import { graphql } from "../../api/graphql.ts"
@@ -5,8 +6,9 @@ import { useApi } from "../../api/queries.ts"
 import { paths } from "../../shell/paths.ts"
 import { LinkButton } from "../../ui/button.tsx"
 import { Loading } from "../../ui/loaded.tsx"
+import { MessageBadge } from "../../ui/message.tsx"
 import { ValuePlot } from "../../ui/value-plots/plot.tsx"
-import { counted, formatDuration, formatPeriod, visible } from "../../ui/values.tsx"
+import { counted, formatDuration, formatPeriod, shortHex, visible } from "../../ui/values.tsx"
 import { lineOfLoss } from "./loss-line.ts"
 import { Figure, Party, type Story, type StoryMatch } from "./story.tsx"
 
@@ -32,9 +34,19 @@ const MAX_RECEIVERS = 5
 
 const iso = (ms: number) => new Date(ms).toISOString()
 
+interface Props {
+  readonly loss: Loss<StoryMatch>
+  readonly story: Story
+  /** The id of the match whose page this is. */
+  readonly shown: string
+}
+
 /** Shows how much was lost and where it went, beside the plot of the balance. */
-export const LossPanel = ({ loss, story }: { readonly loss: Loss<StoryMatch>; readonly story: Story }) => {
-  const { match, name, highest, drain, receivers, rest, transaction } = loss
+export const LossPanel = ({ loss, story, shown }: Props) => {
+  const { match, name, highest, drain, receivers, rest, falls } = loss
+  const transaction = falls.find((fall) => fall.match.id === shown)?.transaction ?? loss.transaction
+  const hashes = [...new Set(falls.flatMap((fall) => fall.transaction?.hash ?? []))]
+  const resolution = story.find(({ alert }) => alert?.status === "RESOLVED")
   const to = Date.parse(match.time ?? "") || 0
   const timeOf = ({ block }: Pick<Peak, "block">) => (block?.timestamp == null ? to : block.timestamp * 1000)
   const from = timeOf(drain ?? highest)
@@ -61,7 +73,9 @@ export const LossPanel = ({ loss, story }: { readonly loss: Loss<StoryMatch>; re
     <section className="panel padded story" aria-label="The loss">
       <div className="stack">
         <div>
-          <Figure story={story}>{`−${amount(highest.fall)}`}</Figure>
+          <Figure story={story} end={resolution && <MessageBadge {...resolution.message} isRoutine={false} />}>
+            {`−${amount(highest.fall)}`}
+          </Figure>
           <p className="muted">
             {share(highest)}
             {name === undefined && " spent"}
@@ -95,6 +109,19 @@ export const LossPanel = ({ loss, story }: { readonly loss: Loss<StoryMatch>; re
             </li>
           )}
         </ul>
+        {hashes.length > 1 && (
+          <div className="row">
+            <span>It took {counted(hashes.length, "transaction")}:</span>
+            <ul className="row" aria-label="Its transactions">
+              {hashes.map((hash) => (
+                <li key={hash}>
+                  <Link href={paths.transaction(match.network, hash)}>{shortHex(hash)}</Link>
+                  {hash === transaction?.hash && " (this one)"}
+                </li>
+              ))}
+            </ul>
+          </div>
+        )}
         {transaction && (
           <div>
             <LinkButton href={paths.transaction(match.network, transaction.hash)}>

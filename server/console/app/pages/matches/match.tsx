@@ -124,7 +124,7 @@ const Summary = ({ match }: { readonly match: DetailedMatch }) => {
   return (
     <>
       {query && <Loaded query={query}>{() => null}</Loaded>}
-      {loss && <LossPanel loss={loss} story={story} />}
+      {loss && <LossPanel loss={loss} story={story} shown={match.id} />}
       {call && <WaitingPanel story={story} isFollowed={match.firing || match.alert === null} />}
       {match.firing && (
         <Notice tone={severityOf(story) === "CRITICAL" ? "bad" : "warning"} title="This alert is still open">

@@ -17,6 +17,7 @@ import { LiveState } from "./live.tsx"
 import type { Filter, Size } from "./live-matches.ts"
 import { MatchList, SpokenRetractions, useLiveMatches } from "./match-list.tsx"
 import { Results } from "./results.tsx"
+import { Suggestions } from "./suggestions.tsx"
 import { isLive, useSelection } from "./selection.ts"
 
 const SIZE: Size = { page: 50, limit: 200 }
@@ -121,6 +122,7 @@ export const Matches = () => {
         <Filters />
         <History network={selection.network} />
       </div>
+      {isCurrent && <Suggestions selection={selection} />}
       {isCurrent ? list : <Loading />}
     </Page>
   )

@@ -139,7 +139,11 @@ export const Results = ({ selection }: { readonly selection: Selection }) => {
         The time range ends before it begins.
       </Notice>
     )
-  const turn = { ...paging, forward: (cursor: string) => (paging.forward(cursor), scrollTo(0, 0)) }
+  const forward = (cursor: string) => {
+    paging.forward(cursor)
+    // The button that has the keyboard's focus must stay in view.
+    if (!document.activeElement?.matches(":focus-visible")) scrollTo(0, 0)
+  }
   return (
     <Loaded query={query}>
       {({ matches: { edges, pageInfo } }) => {
@@ -168,7 +172,7 @@ export const Results = ({ selection }: { readonly selection: Selection }) => {
                 <p className="hint">These are only the events that monitors matched. The chain may have more.</p>
               )}
               <Pager
-                paging={turn}
+                paging={{ ...paging, forward }}
                 next={pageInfo.hasPreviousPage ? pageInfo.startCursor : null}
                 labels={["Newer", "Older"]}
               />

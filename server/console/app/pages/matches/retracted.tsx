@@ -8,8 +8,16 @@ import { Notice } from "../../ui/notice.tsx"
 import type { StoryMatch } from "./story.tsx"
 
 const CANDIDATES = graphql(`
-  query SuccessorCandidates($network: ID!, $monitor: ID!, $since: DateTime, $search: String) {
-    matches(network: $network, monitor: $monitor, since: $since, search: $search, includeRetracted: true, first: 200) {
+  query SuccessorCandidates($network: ID!, $monitor: ID!, $since: DateTime, $until: DateTime, $search: String) {
+    matches(
+      network: $network
+      monitor: $monitor
+      since: $since
+      until: $until
+      search: $search
+      includeRetracted: true
+      first: 200
+    ) {
       nodes {
         id
         retracted
@@ -31,12 +39,12 @@ type Candidate = ResultOf<typeof CANDIDATES>["matches"]["nodes"][number]
 /** How often the successor is searched for. A search by hash reads the whole feed. */
 const POLL_MS = 15_000
 
-/** How much earlier than the retracted alarm the new branch may raise it. */
-const EARLIER_MS = 600_000
+/** How much earlier or later than a retracted alarm without a transaction the new branch may raise it. */
+const NEAR_MS = 600_000
 
 /**
- * The match that has replaced a retracted one, among those that were found after it. For an alert, that is the next
- * with its key. Otherwise the candidates are of its transaction, which may have several payments or events.
+ * The match that has replaced a retracted one, among those that were found after it. The candidates are of its
+ * transaction, which may have several alerts, payments or events. Those of an alarm without one are of the same time.
  */
 const successorOf = (id: string, candidates: ReadonlyArray<Candidate>): Candidate | undefined => {
   const own = candidates.findLast((one) => one.id === id)
@@ -52,10 +60,11 @@ const successorOf = (id: string, candidates: ReadonlyArray<Candidate>): Candidat
 export const Retracted = ({ match }: { readonly match: StoryMatch }) => {
   const { id, network, monitor, time, alert } = match
   const { hash } = placeOf(match)
-  const search = alert === null && typeof hash === "string" ? hash : null
-  const since = alert !== null && time !== null ? new Date(Date.parse(time) - EARLIER_MS).toJSON() : null
-  const enabled = alert !== null || search !== null
-  const query = useApi(CANDIDATES, { network, monitor, since, search }, { enabled, everyMs: POLL_MS })
+  const search = typeof hash === "string" ? hash : null
+  const isByTime = search === null && alert !== null && time !== null
+  const [since, until] = isByTime ? [-NEAR_MS, NEAR_MS].map((ms) => new Date(Date.parse(time) + ms).toJSON()) : []
+  const enabled = isByTime || search !== null
+  const query = useApi(CANDIDATES, { network, monitor, since, until, search }, { enabled, everyMs: POLL_MS })
   const successor = successorOf(id, query.data?.matches.nodes ?? [])
   if (successor !== undefined) {
     return (

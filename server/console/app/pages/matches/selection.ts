@@ -1,6 +1,7 @@
 /* Which matches the page shows. All of it is in the URL. */
-import { useMemo, useState } from "react"
+import { use, useMemo, useState } from "react"
 import type { Severity } from "../../api/graphql.ts"
+import { AddressNames } from "../../api/names.ts"
 import { useParameters } from "../../shell/location.ts"
 import { usePaused } from "../../ui/typing.ts"
 import { useNow } from "../../ui/values.tsx"
@@ -34,10 +35,21 @@ const TYPING_MS = 300
  */
 const timeOf = (text: string | undefined): string | undefined => (text ? (new Date(text).toJSON() ?? text) : undefined)
 
+/** What a search looks for: the address that has this name if there is exactly one, and otherwise the text. */
+const useSearched = (text: string | undefined, network: string | undefined): string | undefined => {
+  const { find } = use(AddressNames)
+  return useMemo(() => {
+    if (!text) return undefined
+    const named = find(text, network).filter(({ name }) => name.toLowerCase() === text.toLowerCase())
+    return named.length === 1 ? named[0]!.address : text
+  }, [find, text, network])
+}
+
 /** The selection, and whether it already has what is being typed. */
 export const useSelection = (): readonly [Selection, isCurrent: boolean] => {
   const [{ network, monitor, severity, range, acknowledged, ...typed }] = useParameters()
-  const [{ search, since, until }, isCurrent] = usePaused(typed, TYPING_MS)
+  const [{ search: text, since, until }, isCurrent] = usePaused(typed, TYPING_MS)
+  const search = useSearched(text?.trim(), network || undefined)
   // A range counts back from when it was chosen. A start that moved would return the reader to the first page.
   const now = useNow(60_000)
   const [chosen, setChosen] = useState({ range, now })
@@ -49,7 +61,7 @@ export const useSelection = (): readonly [Selection, isCurrent: boolean] => {
       monitor: monitor || undefined,
       // The server refuses one that it does not know.
       severity: severity ? [severity.toUpperCase() as Severity] : undefined,
-      search: search?.trim() || undefined,
+      search,
       since: ms === undefined ? timeOf(since) : new Date(chosen.now - ms).toJSON(),
       until: timeOf(until),
       acknowledged: acknowledged === "true" || (acknowledged === "false" ? false : undefined),

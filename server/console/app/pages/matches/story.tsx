@@ -1,3 +1,4 @@
+import type { ReactNode } from "react"
 import { graphql, type ResultOf } from "../../api/graphql.ts"
 import { useApi } from "../../api/queries.ts"
 import { SeverityBadge } from "../../ui/badge.tsx"
@@ -21,6 +22,8 @@ export const StoryMatch = graphql(`
     }
     message(retraction: false) {
       severity
+      status
+      lapsed
       amount {
         value
         asset
@@ -71,21 +74,26 @@ export const severityOf = (story: Story) => story.at(-1)!.message.severity
 export const Figure = ({
   story,
   isOver,
+  end,
   children,
 }: {
   readonly story: Story
   readonly isOver?: boolean
+  /** The badge that says how its alert has ended. It comes first, and replaces that of the severity. */
+  readonly end?: ReactNode
   readonly children: string
 }) => {
   const { retracted } = story[0]!
   const severity = severityOf(story)
-  const tone = isOver || retracted || severity === "INFO" ? "neutral" : severity === "CRITICAL" ? "bad" : "warning"
+  const isCalm = isOver || end !== undefined || retracted || severity === "INFO"
+  const tone = isCalm ? "neutral" : severity === "CRITICAL" ? "bad" : "warning"
   return (
     <p className="row">
+      {end}
       <strong className="story-figure" data-tone={tone}>
         {retracted ? <s>{children}</s> : children}
       </strong>
-      {!retracted && <SeverityBadge severity={severity} />}
+      {!retracted && end === undefined && <SeverityBadge severity={severity} />}
     </p>
   )
 }

@@ -67,11 +67,14 @@ export interface PresetsProps {
   readonly onOpen: (monitor: MonitorInput) => string
 }
 
-/** Puts an address into a watch. Its deposits, which no watch derives, become ordinary monitors. */
+/**
+ * Puts an address into a watch. Its deposits, which no watch derives, become ordinary monitors. So do all presets of an
+ * address that is already in a watch.
+ */
 export const Presets = ({ inspection, watches, onOpen, ...props }: PresetsProps) => {
   const { network, address, summary, notes, control, holdings, blindSpots, offered } = inspection
   const [holder] = useState(() => findWatched(watches, inspection)?.watch.id)
-  const offers = offered.offers.filter(({ preset }) => holder === undefined || preset.name === DEPOSITS)
+  const { offers } = offered
   const [, navigate] = useLocation()
   const [target, setTarget] = useTarget(watches)
   const shared = choicesOf(watches.find(({ id }) => id === target.watch))
@@ -89,9 +92,9 @@ export const Presets = ({ inspection, watches, onOpen, ...props }: PresetsProps)
 
   const withSinks = (monitor: MonitorInput) => (sinks.length === 0 ? monitor : { ...monitor, sinks: [...sinks] })
   const rows = offers.map(({ preset: { name: preset }, leftOut, values, monitors: usual }) => {
-    const isDeposits = preset === DEPOSITS
-    const isUsual = isDeposits
-      ? usual.some(isAdvisable)
+    const isOrdinary = preset === DEPOSITS || holder !== undefined
+    const isUsual = isOrdinary
+      ? preset === DEPOSITS && usual.some(isAdvisable)
       : shared[preset] === undefined
         ? usual.some(({ isNoise }) => !isNoise)
         : shared[preset] !== false && (usual.length > 0 || typeof shared[preset] === "object")
@@ -112,13 +115,13 @@ export const Presets = ({ inspection, watches, onOpen, ...props }: PresetsProps)
     const shown = typed[preset] && { ...(shared[preset] === undefined && (values as Values)), ...typed[preset] }
     const choice = editedChoice(undefined, isUsual, { isOn: isTicked, typed: shown })
     const isWhole = all.length > 0 && watched.length === all.length
-    return { preset, isDeposits, isTicked, inherited, choice, leftOut, taken: taken.map(inputOf), watched, isWhole }
+    return { preset, isOrdinary, isTicked, inherited, choice, leftOut, taken: taken.map(inputOf), watched, isWhole }
   })
   const ticked = rows.filter(({ isTicked }) => isTicked).map(({ preset }) => preset)
-  const alarms = rows.filter(({ isDeposits }) => !isDeposits)
+  const alarms = rows.filter(({ isOrdinary }) => !isOrdinary)
   const isWatching = alarms.some(({ isTicked }) => isTicked)
-  const deposits = rows
-    .flatMap(({ isDeposits, taken }) => (isDeposits ? taken : []))
+  const ordinary = rows
+    .flatMap(({ isOrdinary, taken }) => (isOrdinary ? taken : []))
     .filter(({ id }) => !saved.includes(id))
     .map(withSinks)
 
@@ -129,10 +132,9 @@ export const Presets = ({ inspection, watches, onOpen, ...props }: PresetsProps)
       await addToWatch(target, { network, address }, Object.fromEntries(choices) satisfies Choices)
       setAdded(true)
     }
-    for (const [i, input] of deposits.entries()) {
+    for (const [i, input] of ordinary.entries()) {
       await request(SAVE, { input: { ...input, ifRevision: NEW } }).catch(({ code, message }: ApiError) => {
-        const done =
-          i === 0 && !isWatching ? "" : `All but ${counted(deposits.length - i, "deposit monitor")} is saved: `
+        const done = i === 0 && !isWatching ? "" : `All but ${counted(ordinary.length - i, "monitor")} is saved: `
         throw new ApiError({ message: done + message, extensions: { code } })
       })
       setSaved((before) => [...before, input.id])
@@ -154,12 +156,12 @@ export const Presets = ({ inspection, watches, onOpen, ...props }: PresetsProps)
     const incomplete = ticked.filter((name) => generated[name] === "incomplete").map(labelOf)
     const refuse = (message: string) => setRefused(new ApiError({ message }))
     if (incomplete.length > 0) return refuse(`Complete or untick: ${incomplete.join(", ")}.`)
-    if (!isWatching && deposits.length === 0)
+    if (!isWatching && ordinary.length === 0)
       return refuse(ticked.length === 0 ? "Tick a preset." : "These monitors exist already.")
     setRefused(null)
     save.mutate(undefined, {
       onSuccess: () => {
-        const count = counted(deposits.length, "monitor is", "monitors are")
+        const count = counted(ordinary.length, "monitor is", "monitors are")
         toast(isWatching ? `The address is in the watch ${target.watch}.` : `${count} saved.`)
         navigate(
           isWatching ? paths.contracts({ network, search: address }) : paths.monitors({ network, text: address }),
@@ -202,9 +204,7 @@ export const Presets = ({ inspection, watches, onOpen, ...props }: PresetsProps)
         />
       )}
       {offers.length === 0 ? (
-        holder === undefined && (
-          <Empty title="No preset fits this address">Choose “Write your own” to watch its events or calls.</Empty>
-        )
+        <Empty title="No preset fits this address">Choose “Write your own” to watch its events or calls.</Empty>
       ) : (
         <>
           <Section
@@ -255,13 +255,13 @@ export const Presets = ({ inspection, watches, onOpen, ...props }: PresetsProps)
               </div>
             </Section>
           )}
-          {deposits.length > 0 && (
+          {ordinary.length > 0 && (
             <Section
-              title="Who gets the deposits"
+              title={holder === undefined ? "Who gets the deposits" : "Who gets the matches"}
               description="Their monitors are ordinary ones, which no watch changes."
             >
               <div className="panel padded editor-fields">
-                <SinksField monitors={deposits} values={sinks} onChange={setSinks} />
+                <SinksField monitors={ordinary} values={sinks} onChange={setSinks} />
               </div>
             </Section>
           )}

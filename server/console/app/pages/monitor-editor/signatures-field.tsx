@@ -22,6 +22,22 @@ const TEXTS = {
   function: ["Functions", "function transfer(address to, uint256 value)"],
 } as const
 
+/** What can be ticked for a token without a published ABI, by the kind that `inspectAddress` recognises. */
+const TOKEN_ABIS: Readonly<Record<string, ReadonlyArray<string>>> = {
+  erc20: [
+    "event Transfer(address indexed from, address indexed to, uint256 value)",
+    "event Approval(address indexed owner, address indexed spender, uint256 value)",
+    "function transfer(address to, uint256 value)",
+    "function transferFrom(address from, address to, uint256 value)",
+    "function approve(address spender, uint256 value)",
+  ],
+  erc721: [
+    "event Transfer(address indexed from, address indexed to, uint256 indexed tokenId)",
+    "event Approval(address indexed owner, address indexed approved, uint256 indexed tokenId)",
+    "event ApprovalForAll(address indexed owner, address indexed operator, bool approved)",
+  ],
+}
+
 interface Props {
   readonly kind: ItemKind
   readonly network: string
@@ -51,7 +67,8 @@ export const SignaturesField = ({ kind, network, address, knownAddress, value, o
   const enabled = address !== undefined && (isAsked || address !== knownAddress)
   const lookup = useApi(ABI, { network, address: address ?? "" }, { once: true, enabled })
   const inspection = lookup.data?.inspectAddress
-  const abi = pasted.trim() || inspection?.abi
+  const standard = inspection?.kinds.map((one) => TOKEN_ABIS[one]).find(Boolean)
+  const abi = pasted.trim() || (inspection?.abi ?? standard)
   const offered = useMemo(() => signaturesIn(abi, kind), [abi, kind])
   const write = (written: string) => {
     const signatures = splitSignatures(written)
@@ -59,7 +76,8 @@ export const SignaturesField = ({ kind, network, address, knownAddress, value, o
     onChange(signatures.length > 1 ? signatures : signatures[0])
   }
   const [title, example] = TEXTS[kind]
-  const noAbi = inspection?.abi == null ? " No ABI was found: type a signature, or paste the ABI." : ""
+  const ways = standard === undefined ? "type a signature" : "tick a standard signature, type one"
+  const noAbi = inspection?.abi == null ? ` No ABI was found: ${ways}, or paste the ABI.` : ""
   const unusable = offered === null ? "This is not valid JSON." : offered.length === 0 && `It has no ${kind}s.`
   return (
     <>

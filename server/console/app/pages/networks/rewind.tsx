@@ -46,10 +46,18 @@ const RewindDialog = ({ id, onClose }: { readonly id: string; readonly onClose: 
   const preview = query.data?.previewRewind
   const error = rewind.error ?? query.error
   const onSuccess = () => (toast(`${id} is rewound to block ${variables.to}.`), onClose())
+  const [isSubmitted, setSubmitted] = useState(false)
+  const isBlock = /^\d+$/.test(variables.to)
+  const submit = () => {
+    setSubmitted(true)
+    rewind.reset()
+    if (isBlock) void query.refetch()
+  }
+  const problems = isSubmitted && !isBlock ? [{ path: "to", message: "Enter the number of a block." }] : []
   return (
     <Dialog title={`Rewind ${id}`} onClose={onClose}>
-      <Form onSubmit={() => (rewind.reset(), void query.refetch())}>
-        <SchemaFields schema={TARGET} value={target} onChange={setTarget} problems={[]} />
+      <Form onSubmit={submit}>
+        <SchemaFields schema={TARGET} value={target} onChange={setTarget} problems={problems} />
         {preview && (
           <Notice tone="neutral">
             This retracts {counted(preview.retracted, "match", "matches")}, and reads the blocks again.

@@ -8,7 +8,7 @@ import { LinkButton } from "../../ui/button.tsx"
 import { MessageText } from "../../ui/message.tsx"
 import { Age, formatInteger, Time, visible } from "../../ui/values.tsx"
 import { AcknowledgeButton } from "../matches/acknowledge.tsx"
-import { EndBadge } from "../matches/alert-end.tsx"
+import { Ended } from "../matches/alert-end.tsx"
 import { Silenced } from "../matches/silenced.tsx"
 import { Gist } from "./gist.tsx"
 import "./overview.css"
@@ -69,8 +69,12 @@ export const UnseenRow = ({ group }: { readonly group: Group }) => (
   <li data-severity="CRITICAL">
     <div>
       <Heading match={group.newest}>
-        {group.newest.alert !== null && !group.newest.firing && <EndBadge id={group.newest.id} />}{" "}
-        <Time value={group.newest.time} missing="No time" /> · {group.newest.network} · unacknowledged
+        {group.newest.alert !== null && !group.newest.firing ? (
+          <Ended id={group.newest.id} firedAt={group.newest.time} />
+        ) : (
+          <Time value={group.newest.time} missing="No time" />
+        )}{" "}
+        · {group.newest.network} · unacknowledged
         <SeeAll group={group} />
       </Heading>
       <Gist match={group.newest} isOpen={group.newest.firing} />

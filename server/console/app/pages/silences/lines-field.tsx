@@ -1,4 +1,5 @@
 import { useState } from "react"
+import { isAddress } from "../../../../../core/base/list-text/cells.ts"
 import { TextField } from "../../ui/fields.tsx"
 import { orNull } from "../routes/match.tsx"
 
@@ -11,7 +12,13 @@ interface Props {
   readonly onChange: (lines: Array<string> | null) => void
 }
 
-const linesIn = (text: string) => orNull([...new Set(text.split("\n").filter((line) => line.trim() !== ""))])
+/** A line is one value, unless it is a row of addresses. A key can have spaces and commas in it. */
+const valuesIn = (line: string): ReadonlyArray<string> => {
+  const words = line.split(/[\s,;]+/).filter(Boolean)
+  return words.every(isAddress) ? words : [line]
+}
+
+const linesIn = (text: string) => orNull([...new Set(text.split("\n").flatMap(valuesIn))])
 
 export const LinesField = ({ initial, description, onChange, ...props }: Props) => {
   const [text, setText] = useState(initial?.join("\n") ?? "")

@@ -10,11 +10,13 @@
  * A duration counts from the start of a new silence, and from the end of a stored one. For example, choosing 1 hour at
  * 14:00 ends a new silence at 15:00, but extends one that lasts until 16:00 to 17:00.
  */
+import { useMutation } from "@tanstack/react-query"
 import { useState } from "react"
 import { useLocation } from "wouter"
-import type { ResultOf } from "../../api/graphql.ts"
+import { graphql, type ResultOf, type VariablesOf } from "../../api/graphql.ts"
 import { startsLater } from "../../api/incidents.ts"
-import { useApi, useChange } from "../../api/queries.ts"
+import { refresh, useApi } from "../../api/queries.ts"
+import { ApiError, request } from "../../api/request.ts"
 import { useParameters } from "../../shell/location.ts"
 import { paths } from "../../shell/paths.ts"
 import { Button } from "../../ui/button.tsx"
@@ -54,6 +56,26 @@ const newId = ({ monitors, addresses, watches, networks }: Matcher): string => {
       monitors?.[0] ?? addresses?.[0]?.slice(0, 10) ?? (watches ?? networks)?.[0] ?? "",
     )?.[0] ?? "silence"
   return `${subject}-${Math.random().toString(36).slice(2, 8)}`
+}
+
+const MONITOR = graphql(`
+  query SilencedMonitor($id: ID!) {
+    monitor(id: $id) {
+      id
+    }
+  }
+`)
+
+/**
+ * Refuses monitors that do not exist. The API accepts them, because a seed may come before its monitor. A person has
+ * mistyped one, and would believe that it is silenced.
+ */
+const requireMonitors = async (ids: ReadonlyArray<string>): Promise<void> => {
+  for (const id of ids) {
+    if ((await request(MONITOR, { id })).monitor !== null) continue
+    const message = `There is no monitor "${id}".`
+    throw new ApiError({ message, extensions: { code: "INVALID", problems: [{ path: "match.monitors", message }] } })
+  }
 }
 
 interface Draft {
@@ -105,7 +127,13 @@ export const SilenceForm = ({ stored, initial, onReload, onDone }: Props) => {
   const [isAsking, setAsking] = useState(false)
   const destinations = useApi(DESTINATIONS, {})
   const watches = idsOf(useApi(WATCHES, {}).data?.watches ?? [])
-  const put = useChange(PUT_SILENCE)
+  const put = useMutation({
+    mutationFn: async (variables: VariablesOf<typeof PUT_SILENCE>) => {
+      await requireMonitors(match.monitors?.filter((id) => !stored?.match.monitors?.includes(id)) ?? [])
+      return request(PUT_SILENCE, variables)
+    },
+    onSettled: () => refresh(),
+  })
   const problems = problemsOf(put.error)
   const now = useNow()
   const timesAt = (time: number) => {
@@ -133,8 +161,7 @@ export const SilenceForm = ({ stored, initial, onReload, onDone }: Props) => {
       { input },
       {
         onSuccess: ({ putSilence: { warning } }) => {
-          if (warning !== null && (match.keys ?? match.addresses) !== null)
-            toast(`Saved, but check it: ${warning}.`, "bad")
+          if (warning !== null) toast(`Saved, but check it: ${warning}.`, "bad")
           else
             toast(`Silenced ${from === null ? "" : `from ${formatLocalTime(from)} `}until ${formatLocalTime(until)}.`)
           onDone()

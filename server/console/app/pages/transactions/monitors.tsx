@@ -166,9 +166,15 @@ const Verdicts = ({ network, hash, matches }: Subject & { readonly matches: Read
   )
 }
 
-export const Monitors = ({ isMined, ...subject }: Subject & { readonly isMined: boolean }) => {
+/** Reads the stored matches that name a transaction, the most severe first. */
+export const useMatches = (subject: Subject) => {
   const query = useApi(MATCHES, subject, { everyMs: POLL_MS })
   const matches = query.data?.matches.edges.map(({ node }) => node).toSorted((a, b) => rankOf(a) - rankOf(b)) ?? []
+  return { query, matches }
+}
+
+export const Monitors = ({ isMined, ...subject }: Subject & { readonly isMined: boolean }) => {
+  const { query, matches } = useMatches(subject)
   return (
     <div className="columns">
       <Section title="Matches and deliveries">

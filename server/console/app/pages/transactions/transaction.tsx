@@ -13,7 +13,7 @@ import { Facts, Page, Section } from "../../ui/page.tsx"
 import { ExactTime, formatInteger } from "../../ui/values.tsx"
 import { Account, WholeAccount } from "./account.tsx"
 import { Changes, TransactionChanges } from "./changes.tsx"
-import { Monitors } from "./monitors.tsx"
+import { Monitors, useMatches } from "./monitors.tsx"
 import "./transactions.css"
 
 const TRANSACTION = graphql(
@@ -72,12 +72,11 @@ const POLL_MS = 15_000
 /** The age from which a block counts as final here: twice the hour of Bitcoin's six confirmations. */
 const FINAL_MS = 2 * 3_600_000
 
-const UNDONE =
-  "It was in a block while this page was open, and the nodes no longer have it in one. It may be mined again."
+const UNDONE = "It was in a block, and the nodes no longer have it in one. It may be mined again."
 
 /**
- * Reads a transaction, and keeps reading it while a reorg can undo it. Nodes forget a dropped transaction, or
- * call it pending, so only a page that has seen it mined knows that it was undone.
+ * Reads a transaction, and keeps reading it until it is final. Nodes forget a dropped transaction, or call it pending.
+ * It is known to be undone only if this page has seen it mined, or if one of its matches is retracted.
  */
 const useTransaction = (network: string, hash: string, enabled: boolean) => {
   const query = useApi(TRANSACTION, { network, hash }, { once: true, enabled })
@@ -85,9 +84,10 @@ const useTransaction = (network: string, hash: string, enabled: boolean) => {
   const read = data?.transaction
   const [wasMined, setMined] = useState(false)
   if (!wasMined && isMined(read?.status)) setMined(true)
-  const isUndone = wasMined && !isMined(read?.status)
+  const isRetracted = useMatches({ network, hash }).matches.some(({ retracted }) => retracted)
+  const isUndone = (wasMined || isRetracted) && !isMined(read?.status)
   const isFinal = read?.time != null && isMined(read.status) && dataUpdatedAt - Date.parse(read.time) > FINAL_MS
-  const mayChange = wasMined ? !isFinal : read !== undefined && read.status !== "UNKNOWN"
+  const mayChange = read !== undefined && !isFinal
   useEffect(() => {
     if (!mayChange) return
     const timer = setInterval(() => document.hidden || void refetch({ cancelRefetch: false }), POLL_MS)
