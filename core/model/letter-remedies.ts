@@ -30,7 +30,12 @@ interface Letters {
 }
 
 /** What to do about a group of dead letters. */
-export const remedyOf = ({ code, canonical, retractions }: Letters): string | undefined =>
-  canonical + retractions === 0
-    ? "A reorg or a rewind has retracted these matches, so they must not be sent. Discard them."
-    : LETTER_REMEDIES[code]
+export const remedyOf = ({ code, canonical, retractions }: Letters): string | undefined => {
+  const remedy = LETTER_REMEDIES[code]
+  if (canonical > 0) return remedy
+  if (retractions === 0)
+    return "A reorg or a rewind has retracted these matches, so they must not be sent. Discard them."
+  return code === "sink_down" || code === "sink_missing"
+    ? remedy
+    : "None of these can be replayed. Resend the retractions once the sink and its receiver accept them."
+}

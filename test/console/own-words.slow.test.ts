@@ -24,7 +24,7 @@ const chain = new SimulatedChain({}).mine(1, Array(60).fill(pay(RESERVE, 1n))).m
 const app = useConsole(
   Effect.gen(function* () {
     const [node, refusing, flaky] = [yield* simulatedNode(chain), yield* startReceiver(), yield* startReceiver()]
-    refusing.always(respond(400))
+    refusing.always(({ body }) => respond(body.includes('"retracted"') ? 200 : 400))
     flaky.always(({ body }) => respond(body.includes('"retracted"') ? 503 : 200))
     const config = { chain_id: 1, urls: [node.url], confirmations: 0, start: 1, poll_interval_ms: 200 }
     const selector = { kind: "event", address: [TOKEN_ADDRESS], event: TRANSFER }
@@ -165,7 +165,7 @@ it("says in its own words that a sink is paused", async () => {
 
 it("says in its own words that a list does not exist", async () => {
   const page = await app.open("/monitors/deposits/edit")
-  await fill(page, "Predicate", "args.to in lists.customers")
+  await fill(page, "Predicate", "args.to in list('customers')")
   await sees(page, 'there is no list "customers"')
   assert.notMatch(await page.getByRole("main").innerText(), API_WORDS)
 })
