@@ -50,46 +50,46 @@ export const readPayments = Effect.fnUntraced(function* (
 })
 
 /** No dead letter's id has this form. */
-export const isPaymentId = (id: string): boolean => /^[\da-f]{64}$/i.test(id)
+const isPaymentId = (id: string): boolean => /^[\da-f]{64}$/i.test(id)
 
 const NETWORKS = operation(`{ networks { id } }`)
 
-const RECORDS = operation(
-  `subscription ($network: ID!) { setAsidePayments(network: $network) { paymentId monitor state } }`,
-)
+const RECORDS = operation(`subscription ($network: ID!, $paymentId: ID) {
+  setAsidePayments(network: $network, paymentId: $paymentId) { monitor state deadLetter }
+}`)
 
-/** Why a payment has no dead letter. */
-const whyNotSetAside = Effect.fnUntraced(function* (url: Option.Option<string>, id: string) {
+/** Reads what each monitor of each network has recorded about a payment. */
+const recordsOf = Effect.fnUntraced(function* (url: Option.Option<string>, paymentId: string) {
   const address = yield* readAddress(url)
   // Loaded lazily to keep --help fast.
   const { ask, follow } = yield* Effect.promise(() => import("../client/ask.ts"))
   const { networks } = yield* ask(address, NETWORKS, {})
-  const decisions = yield* Stream.fromIterable(networks).pipe(
-    Stream.flatMap((network) => follow(address, RECORDS, { network: network.id })),
+  return yield* Stream.fromIterable(networks).pipe(
+    Stream.flatMap((network) => follow(address, RECORDS, { network: network.id, paymentId })),
     Stream.map(({ setAsidePayments: record }) => record),
-    Stream.filter(({ paymentId, state }) => paymentId === id && state !== "WAITING"),
-    Stream.map(({ monitor, state }) => `${state.toLowerCase()} for ${monitor}`),
     Stream.runCollect,
   )
-  return decisions.length === 0
-    ? "no payment with this id is set aside"
-    : `this payment was already ${decisions.join(", and ")}`
 })
 
 /** The dead letter that an id names. A payment's id must be set aside for just one monitor, or it would not say who gets it. */
-export const letterOf = Effect.fnUntraced(function* (
-  url: Option.Option<string>,
-  id: string,
-  payments: ReadonlyArray<AsidePayment>,
-) {
+export const letterOf = Effect.fnUntraced(function* (url: Option.Option<string>, id: string) {
   if (!isPaymentId(id)) return id
-  const named = payments.filter(({ paymentId }) => paymentId === id.toLowerCase())
-  if (named.length === 1) return named[0]!.letters[0]!
-  const choices = named.map(({ monitor, letters }) => `${letters[0]} for ${monitor}`).join(", or ")
+  const records = yield* recordsOf(url, id.toLowerCase())
+  const waiting = records.filter(({ deadLetter }) => deadLetter !== null)
+  if (waiting.length === 1) return waiting[0]!.deadLetter!
+  if (waiting.length > 1) {
+    const choices = waiting.map(({ monitor, deadLetter }) => `${deadLetter} for ${monitor}`).join(", or ")
+    return yield* new CommandFailed({
+      reason: `it is set aside for several monitors, so give a dead letter's id: ${choices}`,
+    })
+  }
+  const decisions = records
+    .filter(({ state }) => state !== "WAITING")
+    .map(({ monitor, state }) => `${state.toLowerCase()} for ${monitor}`)
   const reason =
-    named.length === 0
-      ? yield* whyNotSetAside(url, id.toLowerCase())
-      : `it is set aside for several monitors, so give a dead letter's id: ${choices}`
+    decisions.length === 0
+      ? "no payment with this id is set aside"
+      : `this payment was already ${decisions.join(", and ")}`
   return yield* new CommandFailed({ reason })
 })
 

@@ -10,6 +10,7 @@ import type { Match } from "../../../core/model/sink-event.ts"
 import { Feed } from "../../../core/services/feed.ts"
 import { Resources } from "../../../core/services/resources.ts"
 import type { BlockFate, CreditFate } from "../../../core/services/trials/evidence.ts"
+import { deadLetterId } from "../../../core/storage/dead-letter-id.ts"
 import type { SetAsidePayment } from "../../../core/storage/operations/set-aside/payments.ts"
 import { hasScope } from "../../access/caller.ts"
 import { factsOf, type MatchFacts, type Transfer } from "../../../core/model/match-facts.ts"
@@ -162,6 +163,11 @@ const SetAsideRecordType = builder.objectRef<SetAsidePayment>("SetAsideRecord").
       resolve: ({ code }) => SET_ASIDE_REASONS[code],
     }),
     state: t.expose("state", { type: SetAsideStateType, description: "What was decided." }),
+    deadLetter: t.id({
+      nullable: true,
+      description: "The id of a dead letter by which it can be sent or discarded, while it waits for that.",
+      resolve: ({ network, letterSeq }) => (letterSeq === null ? null : deadLetterId({ network, seq: letterSeq })),
+    }),
   }),
 })
 
@@ -169,11 +175,14 @@ builder.subscriptionField("setAsidePayments", (t) =>
   t.field({
     type: SetAsideRecordType,
     description: "Lists a network's payments that are or were set aside, and then ends.",
-    args: { network: t.arg.id({ description: "The network's id." }) },
-    subscribe: (_, { network }, context) =>
+    args: {
+      network: t.arg.id({ description: "The network's id." }),
+      paymentId: t.arg.id({ required: false, description: "Only the records of this payment." }),
+    },
+    subscribe: (_, { network, paymentId }, context) =>
       subscribe(
         context,
-        Feed.useSync((feed) => Stream.fromIterableEffect(feed.setAsidePayments(network))),
+        Feed.useSync((feed) => Stream.fromIterableEffect(feed.setAsidePayments(network, paymentId ?? undefined))),
       ),
     resolve: (payment) => payment,
   }),
