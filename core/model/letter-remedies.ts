@@ -30,7 +30,7 @@ interface Letters {
 }
 
 /** What to do about a group of dead letters. */
-export const remedyOf = ({ code, canonical, retractions }: Letters): string | undefined => {
+export const remedyOfGroup = ({ code, canonical, retractions }: Letters): string | undefined => {
   const remedy = LETTER_REMEDIES[code]
   if (canonical > 0) return remedy
   if (retractions === 0)

@@ -21,7 +21,7 @@ interface TemplateSecrets {
 export interface Template {
   /**
    * Renders the template with its variables, given as a JSON object. The engine sees plain data only: no functions or
-   * prototypes. It fails if it would print a field that does not exist, unless `optionalFields` has its name.
+   * prototypes. Given the names of the fields that may be absent, it fails if it would print another that does not exist.
    */
   readonly render: (
     variables: string,
@@ -80,8 +80,8 @@ export const compileTemplate = Effect.fnUntraced(function* (
       : { problems: [...problems, limitProblem(tried.failure)] },
     messageUse: checked.success.messageUse,
     timeoutMs: 2 * BASE_CPU_MS,
-    render: Effect.fnUntraced(function* (variables, { bodySecrets, hidden }, optionalFields = []) {
-      const optional = optionalFields.filter((name) => source.includes(name))
+    render: Effect.fnUntraced(function* (variables, { bodySecrets, hidden }, optionalFields) {
+      const optional = optionalFields?.filter((name) => source.includes(name))
       const all = withVariables(variables, { secrets: bodySecrets, [OPTIONAL_VARIABLE]: optional })
       const { result } = yield* run("render", all).pipe(
         Effect.mapError(({ reason }) => new Transient({ reason: `${NAME}: ${reason}` })),

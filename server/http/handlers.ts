@@ -6,6 +6,7 @@ import { Blockwatcher } from "../../core/services/blockwatcher.ts"
 import { type AccessOptions, makeAccess, type Session } from "../access/access.ts"
 import { isConsolePath, makeConsole } from "../console/serve.ts"
 import type { Services } from "../graphql/services.ts"
+import { makeCapacities } from "../graphql/capacity.ts"
 import { GRAPHQL_PATH, makeYoga, MAX_MESSAGE_BYTES } from "../graphql/yoga.ts"
 import { packageRoot } from "../package.ts"
 import { shieldChunkedBody } from "./chunked-body.ts"
@@ -46,8 +47,9 @@ export const makeHandlers = Effect.fnUntraced(function* (
   yield* exposeProcessMetrics
   const access = yield* makeAccess(options)
   const { hasToken } = access
-  const yoga = makeYoga(services)
-  const uploads = makeYoga(services, MAX_UPLOAD_BYTES)
+  const capacities = makeCapacities()
+  const yoga = makeYoga(services, capacities)
+  const uploads = makeYoga(services, capacities, MAX_UPLOAD_BYTES)
   const guardOptions = { isMounted, hasToken, allowedOrigins }
   const webSocket = makeWebSocketEndpoint({ yoga, services, access, guard: guardOptions })
   const graphiql = yield* makeGraphiql(hasToken)

@@ -17,6 +17,13 @@ it("reads the same values from every way to paste them", () => {
   assert.deepEqual(pastedValues(" \n,"), [])
 })
 
+it("refuses what is almost an address, and says on which line", () => {
+  const address = `0x${"a1".repeat(20)}`
+  assert.match(readPasted(address.slice(0, -1)).errors.join(), /^line 1: .* has 39 digits/)
+  assert.match(readPasted(`${address}\r\n\r\n${address}0`).errors.join(), /^line 3: .* has 41 digits/)
+  assert.match(readPasted(address.replace("1", "O")).errors.join(), /is not hex/)
+})
+
 it("reads a table as a seed file is read, and says what it skips", () => {
   for (const text of ["address,label,added\n0xa1,Alice,2026-01-31", "Alice\t0xa1", 'name;address\n"A, B";0xa1']) {
     assert.deepEqual(pastedValues(text), ["0xa1"])

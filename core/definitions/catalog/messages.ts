@@ -71,9 +71,9 @@ export const catalogMessages = (
       const definition = catalog.monitors.get(monitor)?.stored.definition
       return severityOf(definition && levelsOf(definition).at(-1))
     },
-    optionalFieldsOf: (monitor) => {
+    optionalNamesOf: (monitor) => {
       const active = catalog.monitors.get(monitor)?.active
-      return active?._tag === "Success" ? active.success.compiled.optionalFields() : []
+      return active?._tag === "Success" ? active.success.compiled.optionalFields() : undefined
     },
     of: (matches, options = {}) =>
       Effect.flatMap(madeBy(matches.at(-1)!, options), (made) => {

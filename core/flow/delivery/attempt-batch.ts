@@ -84,7 +84,7 @@ const GETTERS = Object.entries({
       (receipt: Json) =>
         batch.keep(rows, receipt),
   ),
-  optionalFields: getter((batch, envelope) => batch.optionalFieldsOf(envelope)),
+  optionalFields: getter((batch, envelope) => batch.optionalNamesOf(envelope)),
   items: getter((batch, envelope) => batch.itemsOf(envelope)),
 })
 
@@ -304,9 +304,10 @@ export class AttemptBatch {
     return awaitable(keeping, this.#context.services)
   }
 
-  optionalFieldsOf({ rows }: Envelope): ReadonlyArray<string> {
+  optionalNamesOf({ rows }: Envelope): ReadonlyArray<string> | undefined {
     const monitors = new Set(rows.map(({ monitor }) => monitor))
-    return [...monitors].flatMap((monitor) => this.#context.owned.messages.optionalFieldsOf?.(monitor) ?? [])
+    const names = Array.from(monitors, (monitor) => this.#context.owned.messages.optionalNamesOf?.(monitor))
+    return names.every((own) => own !== undefined) ? names.flat() : undefined
   }
 
   itemsOf(envelope: Envelope): Effect.Effect<ReadonlyArray<DeliveryItem>, DeliveryError> {

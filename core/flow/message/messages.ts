@@ -29,8 +29,8 @@ export interface Messages {
   readonly of: (matches: ReadonlyArray<Match>, options?: MessageOptions) => Effect.Effect<Message>
   /** The highest severity that the messages of a monitor can have now. */
   readonly severityOf: (monitor: string) => Severity
-  /** The names of the fields that a monitor's events may lack now. Only the templates of webhooks need them. */
-  readonly optionalFieldsOf?: (monitor: string) => ReadonlyArray<string>
+  /** The names of the fields that a monitor's events may lack, for the templates of webhooks. Unknown for a deleted monitor. */
+  readonly optionalNamesOf?: (monitor: string) => ReadonlyArray<string> | undefined
 }
 
 /**

@@ -12,7 +12,8 @@
  */
 import { Effect } from "effect"
 import type { MonitorTable } from "../../definitions/catalog/monitor-table.ts"
-import { type MatchKey, type PositionRange, Storage } from "../../storage/storage.ts"
+import type { PositionRange } from "../../storage/operations/monitor-positions.ts"
+import { type MatchKey, Storage } from "../../storage/storage.ts"
 import type { MatchFilter } from "./item.ts"
 import type { TokenScope } from "./position.ts"
 import { type SearchTerm, searchTermOf } from "./search-term.ts"

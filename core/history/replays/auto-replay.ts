@@ -12,10 +12,11 @@
  *    deleted, whose network is paused, or for which the throttle has no capacity.
  * 4. Stops at a failure that may mean that the receiver is down, so that such a receiver gets one request in each round.
  * 5. Goes on after a failure that may concern only one recipient, such as a 404 for a closed account. It then skips that
- *    recipient, and the dead letters that are resting. Each failure lets a dead letter rest twice as long.
+ *    recipient, and the dead letters that are resting. Each failure lets a dead letter rest twice as long. The newest of
+ *    the untried ones go first, because the oldest are the likeliest to fail for good. Such a round ends after 15 s.
  *
- * For example, a ledger always answers 404 for 1,000 closed accounts, and once for Bob. The first round tries all, and
- * delivers Bob's payment. The second tries one, and the third all the others. In the end, each is tried in every 16th round.
+ * For example, a ledger always answers 404 for 1,000 closed accounts, and once for Bob. The first round tries the oldest,
+ * delivers Bob's payment, and tries the rest. The second tries one, and the third all the others. In the end, each is tried in every 16th round.
  * A payment that gets a 422 is left to an operator.
  *
  * A retraction that has used up its retries is not sent here, but by resender.ts, ahead of later matches.
@@ -39,6 +40,9 @@ const PAGE = 1_000
 /** The most rounds from one attempt of a dead letter to its next, while the receiver is up. */
 const MAX_REST_ROUNDS = 16
 
+/** How long a round goes on after a failure. The next one sees new dead letters, and whether the receiver is still up. */
+const MAX_ROUND_MS = 15_000
+
 /** Whether a monitor's matches may be sent now. */
 type IsActive = (monitor: string) => boolean
 
@@ -58,12 +62,17 @@ const inTurns = (oldestFirst: ReadonlyArray<Waiting>): ReadonlyArray<Waiting> =>
   return letters.toSorted((a, b) => lastFailures.get(a.recipient)! - lastFailures.get(b.recipient)!)
 }
 
+const withNewestUntriedFirst = (letters: ReadonlyArray<Waiting>): Array<Waiting> => [
+  ...letters.filter(({ failedIn }) => failedIn === 0).toSorted((a, b) => b.died - a.died),
+  ...letters.filter(({ failedIn }) => failedIn > 0),
+]
+
 /**
- * Whether the receiver may accept other recipients' payments after this failure. An error such as a 500 can also mean that
- * it is down, unless it has accepted something since the last round.
+ * Whether the receiver may accept other recipients' payments after this failure. A 500 or a 403 can also mean that it is
+ * down or refuses our secret, unless it has accepted something since the last round.
  */
 const mayConcernOneRecipient = (failure: DeliveryError | null, isReceiverUp: boolean): boolean =>
-  failure?._tag === "Permanent" || (failure?._tag === "Transient" && isReceiverUp)
+  (failure?._tag === "Permanent" && failure.notFound === true) || (isReceiverUp && failure?._tag !== "RateLimited")
 
 const replayToSink = Effect.fnUntraced(function* (
   replays: Replays,
@@ -132,7 +141,10 @@ const replayToSink = Effect.fnUntraced(function* (
     known = new Map(letters.map((letter) => [letter.seq, letter]))
     const isReceiverUp = sender.successes() > knownSuccesses
     const failedRecipients = new Set<Waiting["recipient"]>()
-    for (const letter of inTurns(letters)) {
+    const deadline = clock.currentTimeMillisUnsafe() + MAX_ROUND_MS
+    let queue = inTurns(letters)
+    for (let i = 0; i < queue.length; i++) {
+      const letter = queue[i]!
       const isResting = failedRecipients.size > 0 && rounds < letter.failedIn + letter.restRounds
       if (isResting || failedRecipients.has(letter.recipient)) continue
       const replayed = yield* replay(letter)
@@ -140,7 +152,8 @@ const replayToSink = Effect.fnUntraced(function* (
       if (replayed?._tag !== "Dead" || !replayed.autoReplay) continue
       letter.failedIn = rounds
       letter.restRounds = Math.min(2 * letter.restRounds || 2, MAX_REST_ROUNDS)
-      if (!mayConcernOneRecipient(lastFailure, isReceiverUp)) break
+      if (!mayConcernOneRecipient(lastFailure, isReceiverUp) || clock.currentTimeMillisUnsafe() > deadline) break
+      if (failedRecipients.size === 0) queue = [...queue.slice(0, i + 1), ...withNewestUntriedFirst(queue.slice(i + 1))]
       failedRecipients.add(letter.recipient)
     }
     knownSuccesses = sender.successes()

@@ -12,6 +12,8 @@ export interface Expression {
   readonly json?: string | undefined
   /** The same expression for printing, which fails if a field in it does not exist. */
   readonly checked?: Expression | undefined
+  /** For a variable that is set only once: the field that it stands for. */
+  readonly path?: string | undefined
   /** The arguments of a `namespace`, each as `name=value`. */
   readonly fields?: ReadonlyArray<Expression> | undefined
   /** The template's own text that the value may contain. */

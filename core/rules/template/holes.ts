@@ -21,17 +21,34 @@ const LITERALS = /^(?:true|false|none)$/i
 /** A variable with attributes, which may be written as subscripts. */
 const PATH = /^[a-z_]\w*(?:\.\w+|\[ (?:"\w+"|'\w+'|\d+) \])*$/i
 
+type Locals = ReadonlyMap<string, Pick<Expression, "path">>
+
+/**
+ * The field that some code reads, if that is all it does. After `set a = event.args`, the code `a.to` reads
+ * `event.args.to`. Another variable of the template's own is no field, and may be undefined on purpose.
+ */
+export const pathOf = (code: string, locals: Locals): string | undefined => {
+  if (!PATH.test(code) || LITERALS.test(code)) return undefined
+  const [root] = /^\w+/.exec(code)!
+  const alias = locals.get(root)?.path
+  if (alias !== undefined) return alias + code.slice(root.length)
+  return locals.has(code) && code === root ? undefined : code
+}
+
 /** Gives an expression that reads a field the form in which it is printed. */
-export const withCheck = (value: Expression): Expression => {
-  const { code } = value
-  if (!PATH.test(code) || LITERALS.test(code)) return value
-  const names = code.match(/\w+/g)!
+export const withCheck = (value: Expression, locals: Locals): Expression => {
+  const path = pathOf(value.code, locals)
+  if (path === undefined) return value
+  const names = path.match(/\w+/g)!
   const name = names.at(-1)!
+  // A list may be empty.
+  if (/^\d/.test(name)) return value
   const isOfEvent = names.slice(0, -1).some((one) => one === "event" || one === "args")
   if (!isOfEvent && (OPTIONAL_KEYS.has(name) || names.includes("labels"))) return value
-  const mayPrint = `${code} is defined or ${OPTIONAL_VARIABLE} is undefined or "${name}" in ${OPTIONAL_VARIABLE}`
+  const exists = path === value.code ? `${path} is defined` : `${value.code} is defined or ${path} is defined`
+  const mayPrint = `${exists} or ${OPTIONAL_VARIABLE} is undefined or "${name}" in ${OPTIONAL_VARIABLE}`
   const check = (form: string) => `(${form} if ${mayPrint} else "${names.join(".")}"|__missing)`
-  return { ...value, checked: { ...value, code: check(code), json: value.json && check(value.json) } }
+  return { ...value, checked: { ...value, code: check(value.code), json: value.json && check(value.json) } }
 }
 
 export const checkedOf = (value: Expression): Expression => value.checked ?? value

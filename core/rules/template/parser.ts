@@ -111,7 +111,7 @@ export class Parser {
 
   binary(level = 0): Expression {
     const operators = LEVELS[level]
-    if (operators === undefined) return this.filters(withCheck(this.#postfix(this.#unary())))
+    if (operators === undefined) return this.filters(withCheck(this.#postfix(this.#unary()), this.#names.variables))
     if (operators === COMPARISONS && this.accept("not")) return { code: `not ${this.binary(level).code}`, own: "" }
     let left = this.binary(level + 1)
     let previous: Expression | null = null
@@ -157,7 +157,10 @@ export class Parser {
     this.use("filter", name, args)
     if (name === "map") this.use("filter", literalOf(args[0]), args.slice(1))
     this.use("test", literalOf(args[TEST_POSITIONS.get(name) ?? -1]))
-    return filter(name === "default" || name === "d" ? value : this.#used(value), name, args)
+    if (name === "default" || name === "d") return filter(value, name, args)
+    if (this.#tag.tokens[0] === "set") return filter(this.#used(value), name, args)
+    // The result may still be replaced, as in `memo | trim or "none"`.
+    return { ...filter(value, name, args), checked: value.checked && filter(value.checked, name, args) }
   }
 
   #arguments(): ReadonlyArray<Expression> {

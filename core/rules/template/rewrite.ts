@@ -11,7 +11,7 @@
  * all. Each tag keeps its number of lines, so an error in line 7 of the result is in line 7 of what the user wrote.
  */
 import { BLOCK, type Expression, ownOf } from "./expression.ts"
-import { checkedOf } from "./holes.ts"
+import { checkedOf, pathOf } from "./holes.ts"
 import { END, FRAGMENT, QUOTING, VALUE } from "./marks.ts"
 import { type Names, Parser } from "./parser.ts"
 import { isName, lineBreaks, type Tag, tokenize } from "./tokens.ts"
@@ -27,7 +27,8 @@ const assign = ({ variables }: Names, targets: ReadonlyArray<string>, value: Omi
     const before = variables.get(name) ?? value
     const type = targets.length === 1 && before.type === value.type ? value.type : undefined
     const json = before.json === value.json ? value.json : undefined
-    variables.set(name, { type, json, own: ownOf([{ code: name, own: before.own + value.own }]) })
+    const path = targets.length === 1 && !variables.has(name) ? value.path : undefined
+    variables.set(name, { type, json, path, own: ownOf([{ code: name, own: before.own + value.own }]) })
   }
   const assignField = (path: string, type: Expression["type"]) =>
     variables.set(path, { type: (variables.get(path) ?? { type }).type === type ? type : undefined, own: "" })
@@ -42,7 +43,7 @@ const assign = ({ variables }: Names, targets: ReadonlyArray<string>, value: Omi
  */
 const setWithJson = (names: Names, name: string, value: Expression): string => {
   const copy = `__json_${name}`
-  assign(names, [name], { ...value, json: `${copy}|default(${name})` })
+  assign(names, [name], { ...value, json: `${copy}|default(${name})`, path: undefined })
   return value.json === value.code
     ? `set ${name} = ${value.code} %}{% set ${copy} = ${name}`
     : `set (${name}, ${copy}) = [${value.code}, ${value.json}]`
@@ -80,7 +81,11 @@ const statement = (tag: Tag, names: Names): { readonly code: string; readonly ca
         if (keyword === "set" && targets.length === 1 && value.json !== undefined) {
           return { code: setWithJson(names, targets[0]!, value), captures }
         }
-        assign(names, targets, keyword === "macro" ? UNKNOWN : { ...value, json: undefined })
+        assign(
+          names,
+          targets,
+          keyword === "macro" ? UNKNOWN : { ...value, json: undefined, path: pathOf(value.code, names.variables) },
+        )
         captures ||= keyword === "set" && !isAssigned
         if (keyword === "set") break
       }

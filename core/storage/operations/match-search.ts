@@ -5,17 +5,7 @@ import { columnsOf, computed, cursorIn, rowOf } from "../columns.ts"
 import { MatchEntity, SparedMatchEntity } from "../entities/rows.ts"
 import { all, type Database, type Queries, type Read } from "../queries.ts"
 import { amongJson, anyOf, FENCE, hasText, indexedBy, type Sql, sql, unindexed } from "../sql.ts"
-import { atPositions, firstOfMonitors, monitorPositionSql } from "./monitor-positions.ts"
-
-/** A network's feed positions with `after` < position <= `upTo`, and the end from which they are read. */
-export interface PositionRange {
-  readonly network: string
-  readonly after: number
-  readonly upTo: number
-  readonly newestFirst: boolean
-  /** Also covers the matches that pruning has spared, at their former positions. A scan takes them whatever their text. */
-  readonly withSpared?: boolean
-}
+import { atPositions, firstOfMonitors, monitorPositionSql, type PositionRange } from "./monitor-positions.ts"
 
 /** What a search needs to know about a match in the feed. */
 export interface MatchKey extends Provenance {

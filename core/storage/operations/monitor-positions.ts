@@ -5,11 +5,13 @@ import type { Queries } from "../queries.ts"
 import { indexedBy, type Sql, sql } from "../sql.ts"
 
 /** A network's feed positions with `after` < position <= `upTo`, and the end from which they are read. */
-interface Range {
+export interface PositionRange {
   readonly network: string
   readonly after: number
   readonly upTo: number
   readonly newestFirst: boolean
+  /** Also covers the matches that pruning has spared, at their former positions. A scan takes them whatever their text. */
+  readonly withSpared?: boolean
 }
 
 const m = columnsOf(MatchEntity)
@@ -36,7 +38,7 @@ export const monitorPositionSql = {
 /** Reads a few positions of each monitor, and then more and more of those that can still add to the first `limit`. */
 function* firstPositions(
   statement: Sql,
-  { network, after, upTo, newestFirst }: Range,
+  { network, after, upTo, newestFirst }: PositionRange,
   limit: number,
   monitors: ReadonlyArray<string>,
 ): Queries<ReadonlyArray<number>> {
@@ -62,7 +64,7 @@ function* firstPositions(
  */
 export function* firstOfMonitors<Row extends { readonly position: number }>(
   statement: Sql,
-  range: Range,
+  range: PositionRange,
   limit: number,
   monitors: ReadonlyArray<string>,
   rowsAt: (positions: ReadonlyArray<number>) => Queries<ReadonlyArray<Row>>,

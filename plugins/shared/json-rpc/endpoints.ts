@@ -45,7 +45,7 @@ export interface Endpoint {
   readonly timeoutMs?: number
 }
 
-export const resolveEndpoint = Effect.fnUntraced(function* (
+const resolveEndpoint = Effect.fnUntraced(function* (
   path: string,
   text: string,
   kind: UrlKind,
@@ -75,7 +75,7 @@ export interface NodeConfig {
 }
 
 /** The distinct URLs of a config as they are written, each with its path. */
-export const listUrls = (config: NodeConfig): ReadonlyArray<readonly [path: string, text: string]> => {
+const listUrls = (config: NodeConfig): ReadonlyArray<readonly [path: string, text: string]> => {
   const listed: Array<readonly [path: string, text: string]> = []
   if (config.url !== undefined) listed.push(["url", config.url])
   for (const [i, text] of (config.urls ?? []).entries()) listed.push([`urls.${i}`, text])
@@ -128,7 +128,7 @@ const credentialHosts = (
   if (hosts.size <= 1) return Result.succeed(hosts)
   const labels = receivers.map(({ label }) => label).join(", ")
   return refuse(
-    `is missing, and the nodes are on several hosts (${labels}); list the host names that may get the network's ${hasHeaders ? "headers" : "login"}`,
+    `is missing, and the nodes are on several hosts (${labels}); list the host names that may get the network's ${hasHeaders ? "headers" : "login"}, and put another provider's key into its URL`,
   )
 }
 

@@ -142,12 +142,9 @@ const says = saysOneOf(ERROR_PATTERNS)
 
 export const namesQuota = (message: string): boolean => ERROR_PATTERNS.quota.test(message)
 
-/** The HTTP status with which providers say that a plan is used up. */
-const PAYMENT_REQUIRED = 402
-
 /** What an error means on any chain, by its HTTP status, the codes of JSON-RPC and the words of providers. */
 export const standardKind = ({ status, code, message }: NodeError): FailureKind => {
-  if (status === 429 || status === PAYMENT_REQUIRED) return "quota"
+  if (status === 429) return "quota"
   if (code === -32601 || ERROR_PATTERNS.unsupported.test(message)) return "unsupported"
   if (code === -32700) return "malformed"
   if (namesQuota(message)) return "quota"
@@ -189,7 +186,7 @@ const SHORT_WAIT_MS = 2000
 
 /** Whether a quota lasts too long to wait for it without reporting it. */
 export const isLongQuota = (failure: RpcFailure): boolean =>
-  (failure.retryAfterMs ?? 0) > SHORT_WAIT_MS || hasStatus(failure, PAYMENT_REQUIRED) || says(failure, "longQuota")
+  (failure.retryAfterMs ?? 0) > SHORT_WAIT_MS || says(failure, "longQuota")
 
 /** The message without methods, numbers and hashes, to recognise the same error for another call. */
 export const wordsOf = ({ reason }: RpcFailure): string => reason.replaceAll(/eth_\w+|\w*\d\w*/g, "")

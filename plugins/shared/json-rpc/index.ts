@@ -10,8 +10,6 @@ export {
   addressOf,
   type Endpoint,
   HTTP,
-  listUrls,
-  resolveEndpoint,
   resolveEndpoints,
   separateCredentials,
   urlOrReference,

@@ -152,7 +152,7 @@ export const MonitorPicker = ({
         if (key !== "Enter" || !typed || (target as Element).hasAttribute("aria-activedescendant")) return
         // It must not also send the form.
         event.preventDefault()
-        void chooseTyped(typed.trim(), isCurrent)
+        void chooseTyped(typed.trim(), true)
       }}
     >
       <Label className={isLabelHidden ? "visually-hidden" : "label"}>{label}</Label>

@@ -31,7 +31,9 @@ const YEAR_MS = 365.25 * DAY_MS
 
 /** Formats a duration. The longer it is, the less exact. */
 const roughly = (ms: number, parts: number): string =>
-  ms >= 2 * YEAR_MS ? `${Math.floor(ms / YEAR_MS)} years` : formatDuration(ms, ms >= 7 * DAY_MS ? 1 : parts)
+  ms >= 2 * YEAR_MS
+    ? `${Math.floor(ms / YEAR_MS)} years`
+    : formatDuration(ms < 1_000 ? ms : ms - (ms % 1_000), ms >= 7 * DAY_MS ? 1 : parts)
 
 const relative = (ms: number): string => {
   if (Math.abs(ms) < 2_000) return "just now"

@@ -264,7 +264,7 @@ describe.concurrent("a payment that is sent again", () => {
       ledger.answer = (request) => (request === "+1" ? 200 : 404)
       yield* start
       yield* ledger.waitForBalance(1)
-      assert.lengthOf(new Set(ledger.requests), ledger.requests.length)
+      assert.strictEqual(ledger.requests.indexOf("+1"), 1)
     }),
   )
 
@@ -294,13 +294,13 @@ describe.concurrent("a payment that is sent again", () => {
     }),
   )
 
-  it.live("costs a receiver that answers 503 one request in each round, however many recipients wait", () =>
+  it.live.each([503, 401])("costs a receiver that answers %s one request in each round, however many wait", (status) =>
     Effect.gen(function* () {
       const { ledger, start } = yield* setUpChain(toClosedAccounts(5), { maxAttempts: 1 })
       const times: Array<number> = []
       ledger.answer = () => {
         times.push(Date.now())
-        return 503
+        return status
       }
       yield* start
       yield* waitUntil("the second round has begun", () => times.length >= 7, 60_000)

@@ -48,7 +48,9 @@ it.live("a field that does not exist makes a dead letter that names it, however 
       ["{{ event.args.valeu if event else 0 }}", "event.args.valeu"],
       ["{{ event.args.owner or event.args.form }}", "event.args.form"],
       ["{% set v = event.args.valeu | upper %}{{ v }}", "event.args.valeu"],
-      ["{% set v = event.args.valeu %}{{ v }}", "v"],
+      ["{% set v = event.args.valeu %}{{ v }}", "event.args.valeu"],
+      ["{% set a = event.args %}{{ a.amount }}", "event.args.amount"],
+      ["{{ event.args.valeu | trim | upper }}", "event.args.valeu"],
       ["{{ monitr }}", "monitr"],
       ["{{ message.titel }}", "message.titel"],
     ] as const
@@ -66,6 +68,10 @@ it.live("optional fields, tests and defaults still work", () =>
       ["{{ event.args.memo | default('none') }}", "none"],
       ["{{ (event.args.wad or event.args.amount) | default(0) }}", "0"],
       ["{{ event.args.wad or event.args.value }}", "7"],
+      ["{{ event.args.memo | trim or 'none' }}", "none"],
+      ["{% set spender = event.args.spender %}{% set s = spender %}[{{ s }}]", "[]"],
+      ["{% macro line(a, b) %}{{ a }}{{ b }}{% endmacro %}{{ line(1) }}", "1"],
+      ["{% set none_yet = [] %}[{{ none_yet[0] }}]", "[]"],
       ["{% if event.args.memo %}{{ event.args.memo }}{% endif %}{{ event.args.memo is defined }}", "false"],
       ["{{ event.args.memo if event.args.memo | trim else 'none' }}", "none"],
     ] as const

@@ -128,7 +128,7 @@ describe("a template that fails", () => {
     ],
     [
       `{{ ['${long}', event.args.c | units(6)] }}`,
-      `line 1: event.args.c does not exist; correct its name, or add | default("") if it may be absent, near event.args.c`,
+      "line 1: units needs a number, but the value is missing, near event.args.c",
     ],
   ])("names the field: %s", ([source, says]) =>
     Effect.map(Effect.flip(rendered(source!, { a: '"' })), ({ reason }) =>
@@ -243,7 +243,7 @@ describe("a template that plain MiniJinja renders correctly", () => {
     "{{ {'a': a | int, 'b': a | float, 'c': 1e30, 'd': [event.args.big] | map('int') | list, 1: -2, 'e': 1 if b else none} | tojson }}",
     "{{ 1 / 3 }} {{ 1 / 3 * 100 }} {{ 4 / 2 }} {{ -7 // 2 }} {{ -7 % 2 }} {{ 2 ** 0.5 }} {{ 2.567 | round(2) }} {{ 0xff + 1_0 }} {{ 1e-9 * 2 }}",
     "{{ '0' * 3 + a }} {{ a[:1] + a[1:] }} {% set h = a[:2] %}{{ h + a }} {{ id + monitor }} {{ id * 2 }} {{ event.args.list + event.args.list }}",
-    "{{ nope > 1 }} {{ nope == none }} {{ [] | max }} {{ 'a' in nope }} {{ 'a' in event.args }} {{ '\"' not in b }}",
+    "{{ nope | int }} {{ nope > 1 }} {{ nope == none }} {{ nope | sum }} {{ [] | max }} {{ 'a' in nope }} {{ 'a' in event.args }} {{ '\"' not in b }}",
     "{{ ['b', 'A', '1'] | sort }} {{ event.args.list | sort(reverse=true) }} {{ [2.0, 1] | max }} {{ event.args | dictsort }} {{ event.args | items | sort }}",
     "{{ [a, '3000000'] | sort }} {{ [a, '3000000'] | sort | length }} {{ ([a] | map('int'))[0] }} {{ '007' | int }} {{ '1.9' | int }}",
     "a  {{- a -}}  b {#- {{ c #} {% raw %}{{ 1 + }}{% endraw %} {{+ '}}' \"%}\" }} {{ {'a': {'b': 1}}}} {%- if a -%} x {%- endif %}",

@@ -1,5 +1,5 @@
 import { Link } from "wouter"
-import { remedyOf } from "../../../../../core/model/letter-remedies.ts"
+import { remedyOfGroup } from "../../../../../core/model/letter-remedies.ts"
 import { SET_ASIDE_REASONS } from "../../../../../core/model/set-aside.ts"
 import { useHasScope } from "../../shell/caller.tsx"
 import { pageOfRecipient, paths } from "../../shell/paths.ts"
@@ -72,7 +72,7 @@ export const Groups = ({ filter, groups }: Selection) => {
             cell: (group) => (
               <>
                 <Link href={paths.deadLetters({ ...filter, group: group.id })}>{causeOf(group)}</Link>
-                <p className="hint">{remedyOf(group)}</p>
+                <p className="hint">{remedyOfGroup(group)}</p>
               </>
             ),
           },
@@ -99,7 +99,7 @@ export const GroupFacts = ({ group }: { readonly group: Group }) => (
       items={[
         ["Cause", <strong key="cause">{causeOf(group)}</strong>],
         ["Newest reason", !isSetAside(group) && group.reason !== group.cause && visible(group.reason)],
-        ["What to do", remedyOf(group)],
+        ["What to do", remedyOfGroup(group)],
         ["Sink", <SinkLink key="sink" {...group} />],
         ["Networks", group.networks.join(", ")],
         ["Content", contentOf(group)],

@@ -56,10 +56,10 @@ const refused = (...errors: ReadonlyArray<string>): Pasted => ({ values: [], err
 
 const textsOf = ({ first, omitted }: Findings) => (omitted === 0 ? first : [...first, `and ${omitted} more`])
 
-/** Refuses a text in which a value has almost the length of the EVM addresses beside it. No monitor could use its list. */
+/** Refuses a text in which a value is almost an EVM address. No monitor of addresses could use its list. */
 const withoutMistyped = (text: string, read: Pasted): Pasted => {
-  const mistyped = read.values.find((value) => /^0x\w{38,42}$/.test(value) && !isAddress(value))
-  if (mistyped === undefined || !read.values.some(isAddress)) return read
+  const mistyped = read.values.find((value) => /^0x\w{39,41}$/.test(value) && !isAddress(value))
+  if (mistyped === undefined) return read
   const line = text.split(/\r\n?|\n/).findIndex((row) => cleaned(row).split(/\W+/).includes(mistyped)) + 1
   const problem = mistyped.length === 42 ? "is not hex" : `has ${mistyped.length - 2} digits, and an address has 40`
   return refused(`line ${line}: ${mistyped} ${problem}`)

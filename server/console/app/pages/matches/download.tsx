@@ -43,8 +43,9 @@ const DownloadDialog = ({ selection, onClose }: { readonly selection: Selection;
         <code>amount</code> have whole units. Times are in UTC.
       </p>
       <p>
-        Before you add up amounts, remove the rows that are <code>retracted</code> or whose <code>event.status</code> is{" "}
-        <code>reverted</code>. Group by <code>asset_address</code>, because any token can claim a symbol.
+        Before you add up amounts, remove the rows that are <code>retracted</code> or have the status{" "}
+        <code>reverted</code>. Group by <code>monitor</code>, because several monitors can report the same transfer.
+        Also group by <code>asset_address</code>, because any token can claim a symbol.
       </p>
       <p>
         Each step of a loss reports all that is lost so far, so only its largest step counts. In CSV, the other steps

@@ -38,7 +38,7 @@ const MEANINGS = {
   address:
     "Only the events that monitors matched are searched, not the chain. If you expect a payment, search for its transaction to see why it is missing.",
   value:
-    "It does not look like a whole hash or address, and parts of one are not found. Check that you copied all of it.",
+    "It does not look like a whole hash, address or name, and parts of one are not found. Check that you copied all of it.",
 }
 
 /** Explains an empty search, which must not be read as "it never happened". */

@@ -14,6 +14,7 @@ import { MatchList } from "./match-list.tsx"
 import { NothingFound } from "./nothing-found.tsx"
 import { ListedMatch } from "./operations.ts"
 import { newestLives, type Selection } from "./selection.ts"
+import { mayBeName } from "./suggestions.tsx"
 
 const FOUND = graphql(
   `
@@ -130,7 +131,7 @@ export const Results = ({ selection }: { readonly selection: Selection }) => {
   if (problem?.path === "search")
     return (
       <Notice tone="warning" title="Nothing was searched">
-        The text {problem.message}.
+        {mayBeName(selection.search) ? "No single address has exactly this name." : `The text ${problem.message}.`}
       </Notice>
     )
   if (problem?.path === "until")

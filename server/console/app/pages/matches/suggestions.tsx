@@ -11,13 +11,15 @@ import type { Selection } from "./selection.ts"
 const MAX_OF_EACH = 8
 
 /** The start of a hash or an address, or a long word such as one of base58 or a link. */
-const NO_NAME = /^0x|\S{25}/
+const NO_NAME = /0x|\S{25}/
+
+export const mayBeName = (search = ""): boolean => search !== "" && !NO_NAME.test(search)
 
 /** Links to the addresses and monitors that a search may mean. Rows show their names, but events don't have them. */
 export const Suggestions = ({ selection: { search = "", network } }: { readonly selection: Selection }) => {
   const [parameters] = useParameters()
   const { find } = use(AddressNames)
-  const isName = search !== "" && !NO_NAME.test(search)
+  const isName = mayBeName(search)
   const query = useApi(MONITORS, { text: search }, { enabled: isName })
   if (!isName) return null
   const addresses = find(search, network).slice(0, MAX_OF_EACH)

@@ -157,7 +157,9 @@ export const Presets = ({ inspection, watches, onOpen, ...props }: PresetsProps)
     const refuse = (message: string) => setRefused(new ApiError({ message }))
     if (incomplete.length > 0) return refuse(`Complete or untick: ${incomplete.join(", ")}.`)
     if (!isWatching && ordinary.length === 0)
-      return refuse(ticked.length === 0 ? "Tick a preset." : "These monitors exist already.")
+      return refuse(
+        ticked.length === 0 ? "Tick a preset." : "These monitors exist already. Tune them, or choose “Write your own”.",
+      )
     setRefused(null)
     save.mutate(undefined, {
       onSuccess: () => {
