@@ -1,5 +1,6 @@
 import { globSync, readFileSync } from "node:fs"
 import { rm } from "node:fs/promises"
+import { createRequire } from "node:module"
 import { basename, delimiter, extname, join, relative } from "node:path"
 import { pathToFileURL } from "node:url"
 import { pad, toEventSelector, toHex } from "viem"
@@ -210,6 +211,11 @@ describe("the package's declarations", () => {
     const url = `http://127.0.0.1:${port}/graphql?query={me{name}}&subscribe_token=storefront-public-token`
     await vi.waitFor(async () => assert.include(await (await fetch(url)).text(), '"storefront"'), 120_000)
     assert.oneOf(await program.stop(), [0, 130, 143])
+  })
+
+  it("give a client generator the GraphQL schema", () => {
+    const path = createRequire(tarball.path("package.json")).resolve("blockwatcher/schema.graphql")
+    assert.include(readFileSync(path, "utf8"), "type Query {")
   })
 
   it("compile the programs of the guides of 0.13.0", async () => {
