@@ -67,7 +67,7 @@ describe("checkSink, testSink and test-sink", () => {
 
       slack.fault = null
       yield* ask(url, 'mutation { pauseSink(id: "chat") { id } }')
-      assert.match((yield* mutate('testSink(id: "chat")')).reason, /paused; call resumeSink/)
+      assert.match((yield* mutate('testSink(id: "chat")')).reason, /paused; resume it first/)
       assert.strictEqual((yield* mutate('checkSink(id: "deposits")')).result, "UNKNOWN")
       assert.isEmpty(receiver.requests)
       assert.match((yield* mutate('testSink(id: "deposits")')).reason, /^HTTP 2\d\d from/)

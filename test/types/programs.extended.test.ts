@@ -58,7 +58,8 @@ describe("a typed monitor", () => {
       "no event named 'Transfr'; it has Approval, Transfer",
     )
     assert.throws(() => ledgerOn(evmEvent({ ...options, address: "0x12" })), /"deposits"[^]*selector.address/)
-    assert.throws(() => ledgerOn(evmEvent({ ...options, address: process.env["UNSET_TOKEN"]! })), "selector.address")
+    const unset = process.env["UNSET_TOKEN"]!
+    assert.throws(() => ledgerOn(evmEvent({ ...options, address: unset, include: ["payment"] })), "selector.address")
     assert.throws(() => ledgerOn(structuredClone(deposits)), "has no types")
   })
 

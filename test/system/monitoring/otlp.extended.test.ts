@@ -33,6 +33,7 @@ it.live("a program's OTLP exporter gets all that /metrics has, and loses the ser
       .map(([, name]) => name!)
       .toArray()
     assert.includeMembers(served, ["blockwatcher_faults", "blockwatcher_dead_letters", "blockwatcher_build_info"])
+    assert.notInclude(served, "blockwatcher_gauges_read_time_seconds", "a scrape must not start the copying")
 
     const collector = yield* startReceiver()
     const exporter = OtlpMetrics.layer({

@@ -83,7 +83,7 @@ it.live("an old transaction that never ran is skipped at the second attempt", ()
     const node = pool.nodes[0]!
     node.misbehave(neverRan(), noBlockReceipts)
     yield* pool.caughtUp(yield* pool.start)
-    // Three transactions, in two attempts and one check.
-    assert.isAtMost(node.count("eth_getTransactionReceipt"), 9)
+    // Three transactions, in two attempts and one check, and one repeat of each null in case the node has it after all.
+    assert.isAtMost(node.count("eth_getTransactionReceipt"), 12)
   }),
 )

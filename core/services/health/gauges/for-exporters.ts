@@ -13,12 +13,12 @@ const readTime = Metric.gauge("blockwatcher_gauges_read_time_seconds", {
   description: "When the gauges of faults, networks and sinks were read. Only a program's own exporter gets it.",
 })
 
-/** The hooks of the series that are only for exporters. */
+/** The hooks of the copies. */
 const forExporters = new WeakSet<object>()
 
 /** The series of a registry without the copies, for a caller that reads `readStateGauges` itself. */
 export const withoutCopies = (registry: Registry): Registry =>
-  new Map(registry.entries().filter(([, { hooks }]) => !forExporters.has(hooks)))
+  new Map(registry.entries().filter(([, { id, hooks }]) => id !== readTime.id && !forExporters.has(hooks)))
 
 /** Keeps the copies current until it is interrupted. */
 export const copyGaugesForExporters = Effect.gen(function* () {
@@ -33,7 +33,6 @@ export const copyGaugesForExporters = Effect.gen(function* () {
     update: () => {},
     modify: () => {},
   }
-  forExporters.add(hooks)
   const registration = Metric.registerUnsafe(readTime, yield* Effect.context<never>(), hooks)
 
   let copies: Registry = new Map()

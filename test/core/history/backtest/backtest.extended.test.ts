@@ -1,6 +1,7 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Fiber, Metric, Stream } from "effect"
 import type { BacktestRange } from "../../../../core/index.ts"
+import { withoutCopies } from "../../../../core/services/health/gauges/for-exporters.ts"
 import { connectFile } from "../../../../core/storage/sqlite/connect.ts"
 import httpJson from "../../../../plugins/sources/http-json/index.ts"
 import { readBound } from "../../../../server/cli/commands/backtest/bound.ts"
@@ -145,7 +146,11 @@ describe("a backtest", () => {
       const rows = () => tables.map(({ name }) => native.prepare(`SELECT * FROM "${name}"`).all())
       // Only the lease, the age of the head, the runs of periodic jobs and the timing of the storage change by themselves,
       // and the time of a sink's last delivery is stored up to a second late.
-      const state = Effect.map(Metric.snapshot, (metrics) => ({
+      // The copies of the state's gauges for exporters follow a timer too.
+      const ownMetrics = Effect.flatMap(Metric.MetricRegistry, (registry) =>
+        Effect.provideService(Metric.snapshot, Metric.MetricRegistry, withoutCopies(registry)),
+      )
+      const state = Effect.map(ownMetrics, (metrics) => ({
         rows: JSON.stringify(rows(), (key, value) => (/^lease|^delivered_at$/.test(key) ? undefined : value)),
         metrics: metrics.filter(({ id }) => !/storage_operation|head_age|database_size|job_runs/.test(id)),
         delivered,
