@@ -118,6 +118,8 @@ export const makeLedger = Effect.fnUntraced(function* (id: string, { kind, confi
         token: TOKEN,
         monitor,
         after: after(monitor),
+        // A test may delete the monitor before this has connected. Its payments can still be sent.
+        onWarning: () => {},
       })
       yield* Stream.runForEach(Stream.fromAsyncIterable(changes, String), (change) => {
         if (change.type === "reset") return Effect.die("nothing is restored")
