@@ -37,7 +37,7 @@ describe("explain, of an event that a list kept from matching,", () => {
       const gate = { type: "max_once", window: "1h", by: "args.to" }
       const { server, explained, receives } = yield* afterPayment({ monitors: [{ ...payments, gate }] })
       yield* server.changeList("deposits", { add: addresses(2) })
-      assert.match(yield* explained, /joined list "deposits" later.*changeList.*`since`/)
+      assert.match(yield* explained, /joined list "deposits" later.*to the list again.*`since`/)
       yield* server.changeList("deposits", { add: addresses(2), since: timeOf(1) })
       yield* receives("paid 2002")
     }),
