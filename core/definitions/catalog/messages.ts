@@ -1,4 +1,6 @@
 import { Effect } from "effect"
+import { oncePerObject } from "../../base/shared-values.ts"
+import type { CompiledMonitor } from "../../flow/pipeline/matcher.ts"
 import { messageOf, type MessageOptions, type Messages } from "../../flow/message/messages.ts"
 import type { MatchOrigin } from "../../flow/message/render.ts"
 import type { Cursor } from "../../model/cursor.ts"
@@ -12,6 +14,9 @@ import { namedNetwork } from "../watches/names.ts"
 import { vocabulariesOn } from "../watches/vocabularies.ts"
 import type { Catalog } from "./catalog.ts"
 import { pluginOfNetwork } from "./network-plugin.ts"
+
+/** Walks the type of a monitor's events once, because each delivery with a template asks for the result. */
+const optionalNamesOfCompiled = oncePerObject((compiled: CompiledMonitor) => compiled.optionalFields())
 
 type MatchDefinitions = Pick<MatchOrigin, "monitor" | "isFormer" | "correction">
 
@@ -73,7 +78,7 @@ export const catalogMessages = (
     },
     optionalNamesOf: (monitor) => {
       const active = catalog.monitors.get(monitor)?.active
-      return active?._tag === "Success" ? active.success.compiled.optionalFields() : undefined
+      return active?._tag === "Success" ? optionalNamesOfCompiled(active.success.compiled) : undefined
     },
     of: (matches, options = {}) =>
       Effect.flatMap(madeBy(matches.at(-1)!, options), (made) => {

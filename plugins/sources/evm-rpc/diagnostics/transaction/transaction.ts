@@ -97,8 +97,9 @@ const callsOf = Effect.fnUntraced(function* (reading: Reading, { from, to, value
   const summary = calls.length > 1 || effectOf(input) ? wordCalls(made, caller, context).text : undefined
   const contract = tokenOfCall({ via: "call", to, input })
   const token = markUnverified(tokenOf(contract), contract, context)
+  const amountIndex = amountIndexOf(input)
   const values = decoded.values.map((one, i) =>
-    i === amountIndexOf(input) && one.quantity !== undefined
+    i === amountIndex && one.quantity !== undefined
       ? { ...one, value: tokenAmountText(one.quantity, token, false) }
       : one,
   )

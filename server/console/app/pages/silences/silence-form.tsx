@@ -71,11 +71,11 @@ const MONITOR = graphql(`
  * mistyped one, and would believe that it is silenced.
  */
 const requireMonitors = async (ids: ReadonlyArray<string>): Promise<void> => {
-  for (const id of ids) {
-    if ((await request(MONITOR, { id })).monitor !== null) continue
-    const message = `There is no monitor "${id}".`
-    throw new ApiError({ message, extensions: { code: "INVALID", problems: [{ path: "match.monitors", message }] } })
-  }
+  const found = await Promise.all(ids.map((id) => request(MONITOR, { id })))
+  const missing = ids.find((_, i) => found[i]!.monitor === null)
+  if (missing === undefined) return
+  const message = `There is no monitor "${missing}".`
+  throw new ApiError({ message, extensions: { code: "INVALID", problems: [{ path: "match.monitors", message }] } })
 }
 
 interface Draft {
