@@ -22,7 +22,8 @@ const LETTER_REMEDIES: Readonly<Record<string, string>> = {
   permanent: "Fix the sink or its receiver, then replay.",
 }
 
-interface Letters {
+/** What decides the remedy for a group of dead letters. */
+interface GroupContent {
   readonly code: string
   /** How many are matches that still hold. Only those can be replayed. */
   readonly canonical: number
@@ -30,7 +31,7 @@ interface Letters {
 }
 
 /** What to do about a group of dead letters. */
-export const remedyOfGroup = ({ code, canonical, retractions }: Letters): string | undefined => {
+export const remedyOfGroup = ({ code, canonical, retractions }: GroupContent): string | undefined => {
   const remedy = LETTER_REMEDIES[code]
   if (canonical > 0) return remedy
   if (retractions === 0)

@@ -3,8 +3,8 @@
  * wait for each other's rows.
  *
  * A claim takes about as long as a quick run. So while an action works through a backlog, the next batch is claimed during
- * the run, and then waits for its turn. After a slow run that stops, because another process could run the next batch
- * meanwhile. So only the first slow run keeps one waiting.
+ * the run, and then waits for its turn. Once a run has been slow, nothing is claimed early, because another process could
+ * run the waiting batch sooner. The lease of a waiting batch is not renewed.
  */
 import { Clock, Effect, Semaphore } from "effect"
 import type { Action } from "../define/action.ts"

@@ -13,11 +13,12 @@
  * 4. Stops at a failure that may mean that the receiver is down, so that such a receiver gets one request in each round.
  * 5. Goes on after a failure that may concern only one recipient, such as a 404 for a closed account. It then skips that
  *    recipient, and the dead letters that are resting. Each failure lets a dead letter rest twice as long. The newest of
- *    the untried ones go first, because the oldest are the likeliest to fail for good. Such a round ends after 15 s.
+ *    the untried ones go first, because the oldest are the likeliest to fail for good. After 15 s, any failure ends
+ *    the round.
  *
  * For example, a ledger always answers 404 for 1,000 closed accounts, and once for Bob. The first round tries the oldest,
- * delivers Bob's payment, and tries the rest. The second tries one, and the third all the others. In the end, each is tried in every 16th round.
- * A payment that gets a 422 is left to an operator.
+ * delivers Bob's payment, and tries the rest. The second tries one, and the third all the others. In the end, each is tried
+ * in every 16th round. A payment that gets a 422 is left to an operator.
  *
  * A retraction that has used up its retries is not sent here, but by resender.ts, ahead of later matches.
  */
@@ -40,7 +41,7 @@ const PAGE = 1_000
 /** The most rounds from one attempt of a dead letter to its next, while the receiver is up. */
 const MAX_REST_ROUNDS = 16
 
-/** How long a round goes on after a failure. The next one sees new dead letters, and whether the receiver is still up. */
+/** The age from which any failure ends a round. The next one sees new dead letters, and whether the receiver is still up. */
 const MAX_ROUND_MS = 15_000
 
 /** Whether a monitor's matches may be sent now. */
@@ -151,8 +152,9 @@ const replayToSink = Effect.fnUntraced(function* (
       if (replayed?._tag === "Delivered") roundsSinceSuccess = 0
       if (replayed?._tag !== "Dead" || !replayed.autoReplay) continue
       letter.failedIn = rounds
-      letter.restRounds = Math.min(2 * letter.restRounds || 2, MAX_REST_ROUNDS)
-      if (!mayConcernOneRecipient(lastFailure, isReceiverUp) || clock.currentTimeMillisUnsafe() > deadline) break
+      letter.restRounds = Math.min(2 * Math.max(letter.restRounds, 1), MAX_REST_ROUNDS)
+      const isOverdue = clock.currentTimeMillisUnsafe() > deadline
+      if (isOverdue || !mayConcernOneRecipient(lastFailure, isReceiverUp)) break
       if (failedRecipients.size === 0) queue = [...queue.slice(0, i + 1), ...withNewestUntriedFirst(queue.slice(i + 1))]
       failedRecipients.add(letter.recipient)
     }

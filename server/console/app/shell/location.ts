@@ -15,7 +15,7 @@ const part = (index: 1 | 2) => /^#?([^?]*)\??(.*)$/s.exec(location.hash)![index]
 const lastList = (): string | undefined => history.state?.list
 
 /** The view of a list as the reader has left it, if they came from there. */
-export const asLeft = (path: string): string => (lastList()?.startsWith(`${path}?`) ? lastList()! : path)
+export const withLastFilters = (path: string): string => (lastList()?.startsWith(`${path}?`) ? lastList()! : path)
 
 const navigate = (to: string, { replace = false } = {}): void => {
   if (replace) history.replaceState({ list: lastList() }, "", `#${to}`)

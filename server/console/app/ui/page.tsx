@@ -1,6 +1,6 @@
 import { type ReactNode, useEffect, useId, useRef } from "react"
 import { Link } from "wouter"
-import { asLeft } from "../shell/location.ts"
+import { withLastFilters } from "../shell/location.ts"
 import { returnToPlace } from "../shell/place.ts"
 
 interface PageProps {
@@ -27,7 +27,7 @@ export const Page = ({ title, parent, badges, description, actions, children }: 
       <div className="page-header">
         <div>
           {parent && (
-            <Link href={asLeft(parent.href)} className="page-parent">
+            <Link href={withLastFilters(parent.href)} className="page-parent">
               {parent.title}
             </Link>
           )}
