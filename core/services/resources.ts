@@ -1,4 +1,5 @@
 import { Context, Effect, Layer, type Stream } from "effect"
+import type { AlarmQueries } from "../alarms/queries.ts"
 import type { BacktestItem, BacktestOptions } from "../history/backtest/items.ts"
 import type { BacktestRange } from "../history/backtest/range.ts"
 import type { BacktestError } from "../history/backtest/run.ts"
@@ -14,19 +15,16 @@ import type {
   WatchView,
 } from "../definitions/views.ts"
 import type { Cursor } from "../model/cursor.ts"
-import type { JsonObject } from "../model/fields.ts"
 import type { Hold, Released, ReleaseOptions } from "../model/hold/hold.ts"
 import type { Message } from "../model/message.ts"
 import type { Match } from "../model/sink-event.ts"
 import type { Egress } from "../plugin/egress.ts"
 import type { SourceError } from "../plugin/contract/error.ts"
-import type { Forecast, PresetAdvice, InspectOptions } from "../plugin/contract/preset.ts"
 import type { PluginReport, Plugins } from "../plugin/registry.ts"
 import type { Secrets } from "../plugin/secrets.ts"
 import type { NotOwner, StorageError } from "../storage/error.ts"
 import type { Storage } from "../storage/storage.ts"
 import type { BackfillCommands } from "./resources/backfills.ts"
-import type { ContractQueries } from "./contracts/contracts.ts"
 import type { WatchChanges } from "./resources/changes.ts"
 import type { DeleteCommands } from "./resources/delete-commands.ts"
 import type { Descriptions } from "./resources/descriptions.ts"
@@ -38,7 +36,6 @@ import type { Explain } from "./trials/explain.ts"
 import type { Transactions } from "./trials/transactions.ts"
 import type { ListCommands } from "./resources/lists.ts"
 import type { MonitorQueries } from "./resources/monitor-queries.ts"
-import type { GeneratedMonitor, InspectionView, PresetView } from "./presets/presets.ts"
 import type { MonitorValues } from "./resources/monitor-values.ts"
 import type { CallerInput } from "./resources/plugin-arguments.ts"
 import type { PutCommands } from "./resources/put-commands.ts"
@@ -46,7 +43,7 @@ import type { RecheckCommands } from "./resources/rechecks.ts"
 import type { RewindPreview } from "./resources/rewind-warnings.ts"
 import type { RewindOptions } from "./resources/rewind.ts"
 import type { SeedFolderCommands } from "./resources/seed-folders.ts"
-import type { RecogniseNode } from "./presets/recognise-node.ts"
+import type { RecogniseNode } from "./resources/recognise-node.ts"
 import type { SinkTrials } from "./trials/try-sink.ts"
 
 export type * from "../definitions/views.ts"
@@ -82,7 +79,7 @@ export class Resources extends Context.Service<
     DeleteCommands &
     ListCommands &
     MonitorQueries &
-    ContractQueries &
+    AlarmQueries &
     Descriptions & {
       readonly watchChanges: WatchChanges
       readonly networks: Effect.Effect<ReadonlyArray<NetworkView>, StorageError>
@@ -213,35 +210,6 @@ export class Resources extends Context.Service<
         primary?: number,
       ) => Effect.Effect<ReadonlyArray<MatchView>, Refused | NotFound | StorageError | SourceFailure>
       readonly recogniseNode: RecogniseNode
-      /** The presets of all source plugins. */
-      readonly presets: Effect.Effect<ReadonlyArray<PresetView>>
-      /** What an address is, its ABI if one is found, and the presets that fit it; nothing is stored. */
-      readonly inspectAddress: (
-        network: string,
-        address: string,
-        /**
-         * With `vouched`, it judges tokens as a watch of those canonical addresses would, and not as `add` does. `abis`
-         * has what such a watch gives as `abi`, by canonical address. The inspections of a `cohort` share some requests.
-         */
-        options?: Pick<InspectOptions, "vouched" | "abis" | "cohort">,
-      ) => Effect.Effect<InspectionView, Refused | NotFound | SourceFailure>
-      /** The monitors of one preset, given values such as `{ amount: "250,000" }`; nothing is stored. */
-      readonly generateMonitors: (
-        inspection: InspectionView,
-        preset: string,
-        values?: unknown,
-      ) => Effect.Effect<ReadonlyArray<GeneratedMonitor>, Refused | NotFound | SourceFailure>
-      /** What a preset suggests against false alarms, given events on which its monitors would have fired. */
-      readonly advise: (
-        inspection: InspectionView,
-        preset: string,
-        fired: ReadonlyArray<JsonObject>,
-      ) => Effect.Effect<PresetAdvice | null, NotFound>
-      /** The cost and the delay of watching these selectors; null if the network's source cannot tell. */
-      readonly forecast: (
-        network: string,
-        selectors: ReadonlyArray<unknown>,
-      ) => Effect.Effect<Forecast | null, NotFound | SourceFailure>
       /** A match as people read it, by the revision of its monitor that made it. That of a test or backtest uses the tested one. */
       readonly message: (
         match: Match,

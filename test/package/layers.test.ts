@@ -17,6 +17,9 @@ const REFUSED = {
   "core/actions/runner/root.ts": `export * from "../layer.ts"`,
   "core/services/server.ts": `export * from "../../server/a.ts"`,
   "core/services/chain.ts": `export * from "viem"`,
+  "core/runtime/engine/alarms.ts": `export * from "../../alarms/watches/a.ts"`,
+  "core/services/health/alarms.ts": `export type { A } from "../../alarms/presets/a.ts"`,
+  "core/services/runtime-layer.ts": `export * from "../alarms/watches/other-target.ts"`,
   "core/unlisted/a.ts": `export * from "../model/a.ts"`,
   "core/model/one.ts": `import type { B } from "./other.ts"\nexport type A = [B]`,
   "core/model/other.ts": `import type { A } from "./one.ts"\nexport type B = [A]`,
@@ -38,6 +41,8 @@ const REFUSED = {
 const ACCEPTED = {
   "core/flow/pipeline/down.ts": `export * from "../delivery/a.ts"`,
   "core/actions/runner/down.ts": `export * from "../store/a.ts"`,
+  "core/alarms/watches/down.ts": `export * from "../../runtime/engine/a.ts"`,
+  "core/services/seeds/layer.ts": `export * from "../../alarms/watches/adoption.ts"`,
   "core/storage/sqlite/own.ts": `export * from "../a.ts"`,
   "plugins/sinks/log/public.ts": `export * from "../../../core/plugin/index.ts"`,
   "plugins/sources/evm-rpc/index.ts": `export * from "./presets/a.ts"`,

@@ -1,6 +1,7 @@
 import { Predicate } from "effect"
 import { readExplorerLink } from "../../base/explorer-link.ts"
 import type { MonitorDefinition } from "../../model/resource.ts"
+import type { SourcePlugin } from "../../plugin/contract/source.ts"
 import type { MonitorEntry } from "./monitor-table.ts"
 
 const folded = (text: string): string => text.normalize("NFKC").toLowerCase()
@@ -11,6 +12,13 @@ export const stringsOf = (value: unknown): ReadonlyArray<string> => {
   if (!Predicate.isObjectOrArray(value)) return []
   return Object.values(value).flatMap(stringsOf)
 }
+
+/**
+ * The texts of a selector that may be watched addresses. A source that takes any text for an address must point them
+ * out with `watchedIn`.
+ */
+export const textsWatchedBy = (plugin: SourcePlugin, selector: MonitorDefinition["selector"]): ReadonlyArray<string> =>
+  stringsOf(plugin.watchedIn?.(selector) ?? (plugin.address.parse("no address") === null ? selector : []))
 
 /** The texts of a selector that a search looks at. The names in its ABI count only if it does not choose among them. */
 const selected = ({ abi, ...selector }: MonitorDefinition["selector"]): ReadonlyArray<string> => {

@@ -5,7 +5,7 @@ import { defaultLimits, makeFeed } from "../../history/feed/make.ts"
 import { Engine } from "../../runtime/engine/engine.ts"
 import { makeFollow } from "../../streams/follow.ts"
 import { Chains } from "../../streams/monitors.ts"
-import { subjectsIn } from "../contracts/subjects.ts"
+import { subjectsIn } from "./subjects.ts"
 import { withAddressRead } from "../resources/config-address.ts"
 import { Feed } from "../feed.ts"
 

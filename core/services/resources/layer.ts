@@ -1,21 +1,20 @@
 import { Cause, Clock, Effect, Layer, Result, Stream } from "effect"
 import { isBuiltInSink, unpausable } from "../../actions/subscribers/sink.ts"
+import { makeAlarmQueries } from "../../alarms/queries.ts"
+import { mayBeDerivedBy } from "../../alarms/watches/adoption.ts"
+import { watchView } from "../../alarms/watches/views.ts"
 import { errorText } from "../../base/error-text.ts"
 import { Conflict, NotFound } from "../../definitions/error.ts"
 import { joined } from "../../definitions/catalog/monitor-errors.ts"
-import { pluginOfNetwork } from "../../definitions/catalog/network-plugin.ts"
 import { describeLeftover } from "../../definitions/seeds/leftovers.ts"
-import { MonitorLists } from "../../flow/lists/monitor-lists.ts"
 import type { MonitorDefinition, NetworkDefinition, SinkDefinition } from "../../model/resource.ts"
 import type { Match } from "../../model/sink-event.ts"
-import { addressKey } from "../../model/watch.ts"
 import type { Egress } from "../../plugin/egress.ts"
 import { Plugins } from "../../plugin/registry.ts"
 import type { Secrets } from "../../plugin/secrets.ts"
 import { Storage } from "../../storage/storage.ts"
-import type { Stored } from "../../storage/stored.ts"
+import type { Stored, StoredWatch } from "../../storage/stored.ts"
 import { makeBackfillCommands } from "./backfills.ts"
-import { makeContractQueries } from "../contracts/contracts.ts"
 import { makeBacktests } from "../trials/backtests.ts"
 import { makeBlockFates } from "../trials/evidence.ts"
 import { makeWatchChanges } from "./changes.ts"
@@ -27,7 +26,6 @@ import { makeExplain } from "../trials/explain.ts"
 import { makeTransactions } from "../trials/transactions.ts"
 import { makeListCommands } from "./lists.ts"
 import { makeMonitorQueries } from "./monitor-queries.ts"
-import { advise, forecast, generateMonitors, inspect, inspectAddress, listPresets } from "../presets/presets.ts"
 import { makeMonitorValues } from "./monitor-values.ts"
 import { makePluginsFedBy } from "./plugin-arguments.ts"
 import { checkOne, makePutCommands } from "./put-commands.ts"
@@ -38,11 +36,9 @@ import { makeCheckRewind } from "./rewind.ts"
 import { warningOfRewind, warningWithoutPreview } from "./rewind-warnings.ts"
 import { makeSeedFolderCommands } from "./seed-folders.ts"
 import { testMonitor } from "../trials/test-monitor.ts"
-import { makeRecogniseNode } from "../presets/recognise-node.ts"
+import { makeRecogniseNode } from "./recognise-node.ts"
 import { makeSinkTrials } from "../trials/try-sink.ts"
 import { monitorView, networkView, ruleViews, sinkView } from "./views-of.ts"
-import { blindSpotsInWatch } from "../watches/profile.ts"
-import { watchView } from "../watches/views.ts"
 import { Resources, type ResumeOptions } from "../resources.ts"
 
 /** How long a rewind waits for the nodes, to count the matches that its warning names. */
@@ -75,6 +71,7 @@ const make = Effect.gen(function* () {
   })
   const networkOf = (stored: Stored<NetworkDefinition>) => Effect.map(networksOf([stored]), ([view]) => view!)
   const sinkOf = (stored: Stored<SinkDefinition>) => sinkView(engine, stored)
+  const watchOf = (stored: StoredWatch) => watchView(catalog, stored)
 
   const known = (id: string): Effect.Effect<Stored<NetworkDefinition>, NotFound> => {
     const stored = catalog.networks.get(id)
@@ -122,10 +119,10 @@ const make = Effect.gen(function* () {
   const networks = Effect.suspend(() => networksOf([...catalog.networks.values()]))
 
   return Resources.of({
-    ...(yield* makePutCommands(networkOf)),
+    ...(yield* makePutCommands(networkOf, watchOf)),
     ...(yield* makeDeleteCommands(known)),
     ...(yield* makeListCommands(networks)),
-    ...(yield* makeSeedFolderCommands),
+    ...(yield* makeSeedFolderCommands((seeds) => mayBeDerivedBy(catalog, plugins, seeds))),
     ...(yield* makeBackfillCommands),
     ...(yield* makeRecheckCommands),
     ...(yield* makeSinkTrials),
@@ -133,7 +130,7 @@ const make = Effect.gen(function* () {
     monitorValues: makeMonitorValues(engine, storage),
     pluginsFedBy: yield* makePluginsFedBy,
     ...monitorQueries,
-    ...(yield* makeContractQueries(backtests)),
+    ...(yield* makeAlarmQueries(backtests, known)),
     ...(yield* makeDescriptions),
     recogniseNode: yield* makeRecogniseNode,
     watchChanges: yield* makeWatchChanges(monitorQueries),
@@ -143,7 +140,7 @@ const make = Effect.gen(function* () {
     ),
     routes: Effect.sync(() => ruleViews(catalog, [...catalog.routes.all.values()])),
     silences: Effect.map(Clock.currentTimeMillis, (now) => ruleViews(catalog, catalog.silencesAt(now))),
-    watches: Effect.sync(() => Array.from(catalog.watches.all.values(), (watch) => watchView(catalog, watch))),
+    watches: Effect.sync(() => Array.from(catalog.watches.all.values(), watchOf)),
     sinks: Effect.sync(() => sinks.all().map(sinkOf)),
     strandedIncidents: stranded.list,
     journalGaps: Effect.suspend(() => storage.journalGaps([...catalog.networks.keys()])),
@@ -192,35 +189,6 @@ const make = Effect.gen(function* () {
       const matches = yield* Effect.provideContext(testMonitor(backtests, stored.definition, primary), context)
       for (const match of matches) tested.set(match, stored.definition)
       return matches
-    }),
-    presets: Effect.provideContext(listPresets, context),
-    inspectAddress: Effect.fn("Resources.inspectAddress")(function* (network, address, { vouched, abis, cohort } = {}) {
-      const { definition } = yield* known(network)
-      const inspection = yield* Effect.provideContext(
-        inspectAddress(backtests, definition, address, { vouched, abis, cohort }),
-        context,
-      )
-      const canonical = pluginOfNetwork(plugins, definition)?.address.parse(inspection.address) ?? inspection.address
-      const isInWatch = catalog.watches.addresses.has(addressKey({ network, address: canonical }))
-      return isInWatch ? { ...inspection, blindSpots: blindSpotsInWatch(inspection) } : inspection
-    }),
-    advise: Effect.fn("Resources.advise")(function* (inspection, preset, fired) {
-      const { definition } = yield* known(inspection.network)
-      const inspectValue = (address: string, path: string) =>
-        inspect(backtests, definition, address, path, { brief: true })
-      return yield* Effect.provideContext(advise(inspectValue, definition.module, inspection, preset, fired), context)
-    }),
-    forecast: Effect.fn("Resources.forecast")(function* (network, selectors) {
-      const { definition } = yield* known(network)
-      const lists = new MonitorLists(catalog.lists, null)
-      return yield* Effect.provideContext(forecast(backtests, definition, selectors, lists.views), context)
-    }),
-    generateMonitors: Effect.fn("Resources.generateMonitors")(function* (inspection, preset, values = {}) {
-      const { definition } = yield* known(inspection.network)
-      const inspectValue = (address: string, path: string) =>
-        inspect(backtests, definition, address, path, { brief: true })
-      const generated = generateMonitors(inspectValue, definition, inspection, preset, values)
-      return yield* Effect.provideContext(generated, context)
     }),
     message: (match, options) => engine.messages.of([match], { ...options, monitor: tested.get(match) }),
   })

@@ -23,9 +23,8 @@ import type { Secrets } from "../../plugin/secrets.ts"
 import { pluginOfDefinition } from "../../plugin/typed-resource.ts"
 import type { StorageError } from "../../storage/error.ts"
 import { Storage } from "../../storage/storage.ts"
-import type { Stored } from "../../storage/stored.ts"
+import type { Stored, StoredWatch } from "../../storage/stored.ts"
 import { Engine } from "../../runtime/engine/engine.ts"
-import { watchView } from "../watches/views.ts"
 import { withAddressRead } from "./config-address.ts"
 import { monitorView, ruleViews, sinkView } from "./views-of.ts"
 
@@ -159,6 +158,7 @@ type Needs = Storage | Plugins | Egress | Secrets
 
 export const makePutCommands = Effect.fnUntraced(function* (
   networkOf: (stored: Stored<NetworkDefinition>) => Effect.Effect<NetworkView>,
+  watchOf: (stored: StoredWatch) => WatchView,
 ): Effect.fn.Return<PutCommands, never, Engine | Needs> {
   const engine = yield* Engine
   const context = yield* Effect.context<Needs>()
@@ -221,7 +221,7 @@ export const makePutCommands = Effect.fnUntraced(function* (
   const sink = ({ sinks, warnings }: Saved) => Effect.succeed(withWarnings(sinkView(engine, sinks[0]!), warnings))
   const route = ({ routes, warnings }: Saved) => Effect.succeed(withWarnings(ruleViews(catalog, routes)[0]!, warnings))
   const silence = ({ silences }: Saved) => Effect.succeed(ruleViews(catalog, silences)[0]!)
-  const watch = ({ watches }: Saved) => Effect.succeed(watchView(catalog, watches[0]!))
+  const watch = ({ watches }: Saved) => Effect.succeed(watchOf(watches[0]!))
 
   const changeWatch = Effect.fn("Resources.changeWatch")(function* (id: string, edit: WatchEdit) {
     yield* engine.sync

@@ -4,7 +4,7 @@ import { Conflict, NotFound, Refused } from "../../definitions/error.ts"
 import { type ExportedSeed, exportDefinition, withoutDefaults } from "../../definitions/seeds/export.ts"
 import { planSeeds, type SeedPlan } from "../../definitions/seeds/plan.ts"
 import type { PruneOptions } from "../../definitions/seeds/prune.ts"
-import { readSeedFiles, type SeedFile } from "../../definitions/seeds/read.ts"
+import { readSeedFiles, type Seed, type SeedFile } from "../../definitions/seeds/read.ts"
 import { decodeDefinition } from "../../definitions/input/decode-definition.ts"
 import { DEFINED_KINDS, type DefinedKind, storedIds, storedOf } from "../../definitions/catalog/stored-definitions.ts"
 import { firstProblems } from "../../model/problem.ts"
@@ -15,7 +15,6 @@ import type { Secrets } from "../../plugin/secrets.ts"
 import type { NotOwner, StorageError } from "../../storage/error.ts"
 import type { Storage } from "../../storage/storage.ts"
 import { Engine } from "../../runtime/engine/engine.ts"
-import { mayBeDerivedBy } from "../watches/adoption.ts"
 
 export type { ExportedSeed, SeedPlan }
 
@@ -55,7 +54,10 @@ export const draftSeed = (input: unknown): Result.Result<ExportedSeed, Refused> 
 
 const DONE = { CREATE: "created", CHANGE: "changed", DELETE: "deleted" }
 
-export const makeSeedFolderCommands = Effect.gen(function* () {
+/** @param mayBeDerivedBy tells whether the watches among some seeds may derive a stored monitor */
+export const makeSeedFolderCommands = Effect.fnUntraced(function* (
+  mayBeDerivedBy: (seeds: ReadonlyArray<Seed>) => (monitor: string) => boolean,
+) {
   const engine = yield* Engine
   const context = yield* Effect.context<Storage | Plugins | Egress | Secrets>()
   const { catalog, plugins } = engine
@@ -69,7 +71,7 @@ export const makeSeedFolderCommands = Effect.gen(function* () {
     yield* engine.sync
     const applied = yield* engine.exclusively(
       Effect.gen(function* () {
-        const planning = planSeeds(engine, read, options, mayBeDerivedBy(catalog, plugins, read.seeds))
+        const planning = planSeeds(engine, read, options, mayBeDerivedBy(read.seeds))
         const { plan: planned, set, deleted, records } = yield* Effect.provideContext(planning, context)
         const plan = { ...planned, warnings: [...planned.warnings, ...(yield* engine.checkMoves(set, deleted))] }
         if (options.ifPlan !== undefined && options.ifPlan !== plan.id) {

@@ -1,4 +1,4 @@
-import type { Holding } from "../../../core/services/contracts/holdings.ts"
+import type { Holding } from "../../../core/alarms/contracts/holdings.ts"
 import { Resources } from "../../../core/services/resources.ts"
 import { builder } from "../builder.ts"
 import { pageSize } from "../input.ts"

@@ -1,10 +1,5 @@
 import type { InspectedProxy, PresetParameter } from "../../../core/plugin/contract/preset.ts"
-import type {
-  GeneratedMonitor,
-  InspectionView,
-  PresetView,
-  Suggestion,
-} from "../../../core/services/presets/presets.ts"
+import type { GeneratedMonitor, InspectionView, PresetView, Suggestion } from "../../../core/alarms/presets/presets.ts"
 import { Resources } from "../../../core/services/resources.ts"
 import { builder } from "../builder.ts"
 import { toMonitorInput } from "../input.ts"

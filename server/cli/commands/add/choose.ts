@@ -13,7 +13,7 @@ import {
   type Subject,
   suggestedCandidates,
   takesMany,
-} from "../../../../core/services/presets/offers/offers.ts"
+} from "../../../../core/alarms/presets/offers/offers.ts"
 import { CommandFailed, failed } from "../../client/command-failed.ts"
 import { ask, askText, askUntilAccepted } from "../../terminal/questions.ts"
 import { oneLine, table } from "../../terminal/table.ts"

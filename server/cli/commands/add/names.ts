@@ -3,7 +3,7 @@ import { findNodeAtLocation, parseTree } from "jsonc-parser"
 import { isMap, isScalar, type YAMLMap } from "yaml"
 import { readSeedFiles } from "../../../../core/definitions/seeds/read.ts"
 import { canonicalJson } from "../../../../core/model/canonical.ts"
-import type { Names } from "../../../../core/services/presets/offers/names.ts"
+import type { Names } from "../../../../core/alarms/presets/offers/names.ts"
 import {
   definitionIn,
   endOf,

@@ -1,5 +1,5 @@
 import { seedYaml } from "../../../../core/definitions/seeds/write.ts"
-import type { PlacedMonitor } from "../../../../core/services/presets/offers/existing.ts"
+import type { PlacedMonitor } from "../../../../core/alarms/presets/offers/existing.ts"
 import { EDITOR_LINE, editorLine } from "../schema/editor-line.ts"
 import { checksumOf } from "./stamp.ts"
 

@@ -1,7 +1,7 @@
 import { Effect, Predicate } from "effect"
-import type { PlacedMonitor } from "../../../../core/services/presets/offers/existing.ts"
-import type { Subject } from "../../../../core/services/presets/offers/offers.ts"
-import { previewMonitors } from "../../../../core/services/watches/candidates.ts"
+import type { PlacedMonitor } from "../../../../core/alarms/presets/offers/existing.ts"
+import type { Subject } from "../../../../core/alarms/presets/offers/offers.ts"
+import { previewMonitors } from "../../../../core/alarms/watches/candidates.ts"
 import { pastedId } from "../../../../core/base/explorer-link.ts"
 import type { WatchSeed } from "../watch/file.ts"
 

@@ -20,12 +20,12 @@ import {
   type WatchedAddress,
 } from "../../../../core/model/watch.ts"
 import type { PresetValues } from "../../../../core/plugin/contract/preset.ts"
-import { type ExistingMonitor, meaningOf } from "../../../../core/services/presets/offers/existing.ts"
-import { hasLevels } from "../../../../core/services/presets/offers/former-limits.ts"
-import { presetsFor, type Subject, takesMany } from "../../../../core/services/presets/offers/offers.ts"
-import { itemsOf, type PresetView } from "../../../../core/services/presets/presets.ts"
-import { previewMonitors, usualSuggestions } from "../../../../core/services/watches/candidates.ts"
-import { choicesOf } from "../../../../core/services/watches/choices.ts"
+import { type ExistingMonitor, meaningOf } from "../../../../core/alarms/presets/offers/existing.ts"
+import { hasLevels } from "../../../../core/alarms/presets/offers/former-limits.ts"
+import { presetsFor, type Subject, takesMany } from "../../../../core/alarms/presets/offers/offers.ts"
+import { itemsOf, type PresetView } from "../../../../core/alarms/presets/presets.ts"
+import { previewMonitors, usualSuggestions } from "../../../../core/alarms/watches/candidates.ts"
+import { choicesOf } from "../../../../core/alarms/watches/choices.ts"
 import type { ReadSeeds } from "../../runtime/offline.ts"
 import { filesAt } from "../test/files.ts"
 

@@ -1,7 +1,7 @@
 import { readFileSync } from "node:fs"
 import { assert, it } from "@effect/vitest"
 import { Effect, Result, Stream } from "effect"
-import { generate } from "../../../../core/services/presets/offers/offers.ts"
+import { generate } from "../../../../core/alarms/presets/offers/offers.ts"
 import { addressOfScript } from "../../../../plugins/sources/bitcoin-rpc/address.ts"
 import { CHAINS } from "../../../../plugins/sources/bitcoin-rpc/chains.ts"
 import { planTakeOver } from "../../../../server/cli/commands/watch/take-over.ts"

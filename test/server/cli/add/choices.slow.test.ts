@@ -1,7 +1,7 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
 import type { Severity } from "../../../../core/model/message.ts"
-import { floods, isNoisy } from "../../../../core/services/presets/offers/noise.ts"
+import { floods, isNoisy } from "../../../../core/alarms/presets/offers/noise.ts"
 import { ACCOUNT } from "../../../support/anvil.ts"
 import { startProject } from "./project.ts"
 

@@ -1,6 +1,6 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
-import { newNames } from "../../../../core/services/presets/offers/names.ts"
+import { newNames } from "../../../../core/alarms/presets/offers/names.ts"
 import { withNames } from "../../../../server/cli/commands/add/names.ts"
 
 const [A, B] = [`0x${"a1".repeat(20)}`, `0x${"b2".repeat(20)}`]

@@ -5,7 +5,7 @@
  *
  * With the defaults, on anvil, it reported so many model-labelled operations of admins and of users:
  * - Aave v3 and Uniswap v3 and v4, for which it was written: 17 of 17, and 0 of 49.
- *   `npm run test:suite slow test/core/services/watches/protocols` repeats this.
+ *   `npm run test:suite slow test/core/alarms/protocols` repeats this.
  * - Across v3 (`@across-protocol/contracts-v2` 2.5.9), without tuning: 19 of 20, and 0 of 14.
  * - Balancer v2 (`@balancer-labs/v2-deployments` 3.2.0), without tuning: 11 of 11, and 3 of 21.
  * The operations of the last two are not in the repository.

@@ -1,6 +1,6 @@
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
-import { askedCandidate } from "../../../../../core/services/presets/offers/offers.ts"
+import { askedCandidate } from "../../../../../core/alarms/presets/offers/offers.ts"
 import { HOUR } from "../../../../support/constants.ts"
 import { replay, startSeries } from "../../../../support/series.ts"
 import { APART, drain, expectLevels, levelsOf, seriesOf } from "./levels.ts"

@@ -1,6 +1,6 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
-import { askedCandidate } from "../../../../../core/services/presets/offers/offers.ts"
+import { askedCandidate } from "../../../../../core/alarms/presets/offers/offers.ts"
 import { feedOf } from "../../../../core/history/backtest/support.ts"
 import { HOUR } from "../../../../support/constants.ts"
 import { waitForCheckpoint } from "../../../../support/network.ts"
