@@ -50,7 +50,7 @@ const fill = Effect.gen(function* () {
   for (let start = 1; start <= MATCHES; start += GROUP) {
     const matches = Array.from({ length: GROUP }, (_, i) => matchAt(start + i))
     const rest = { checkpoint: null, anchors: [], offer: new Map(), durable: new Set<string>(), effective: [] }
-    yield* storage.mint(owner, { ...rest, upTo: matches.at(-1)!.cursor, matches })
+    yield* storage.commitBatch(owner, { ...rest, upTo: matches.at(-1)!.cursor, matches })
   }
 })
 

@@ -48,7 +48,7 @@ const fill = Effect.fnUntraced(function* (letters: number) {
   yield* storage.begin(owner, { primary: 0, secondary: 0 })
   for (let start = 1; start <= letters; start += GROUP) {
     const matches = Array.from({ length: GROUP }, (_, i) => made(start + i))
-    const { rows } = yield* storage.mint(owner, {
+    const { rows } = yield* storage.commitBatch(owner, {
       upTo: { primary: start + GROUP, secondary: 0 },
       checkpoint: null,
       anchors: [],
@@ -63,8 +63,8 @@ const fill = Effect.fnUntraced(function* (letters: number) {
   // A reorg retracts the newer half, and the retractions become dead letters too.
   yield* storage.invalidate(owner, { from: { primary: letters / 2, secondary: 0 }, cause: "a fork" })
   while (!(yield* storage.retract(owner, GROUP)).done) continue
-  for (const sink of yield* storage.owedSinks("net")) {
-    const rows = yield* storage.owed("net", sink, { afterSeq: 0, limit: letters })
+  for (const sink of yield* storage.sinksWithBacklog("net")) {
+    const rows = yield* storage.undelivered("net", sink, { afterSeq: 0, limit: letters })
     const outcomes = rows.map(({ seq }) => ({ seq, state: "dead", attempts: 8, reason: "transient: down" }) as const)
     yield* storage.settle(owner, { outcomes, offered: [] })
   }

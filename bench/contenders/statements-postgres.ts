@@ -88,7 +88,7 @@ const monitor = (i: number) => `monitor-${i % 10}`
 
 /** The hot statements with their parameters: `i` counts the calls, so that each touches different rows. */
 const statementsOf = (newest: number): Readonly<Record<string, readonly [string, Parameters]>> => {
-  const owed = (i: number) => from(newest - BACKLOG + 1 + i * BATCH)
+  const undelivered = (i: number) => from(newest - BACKLOG + 1 + i * BATCH)
   const recent = (i: number) => newest - BACKLOG - (i + 1) * BATCH
   const next = (i: number) => from(newest + 1 + i * BATCH)
   const dead = (i: number) => Math.floor(newest / 200) * (1 + i)
@@ -108,7 +108,7 @@ const statementsOf = (newest: number): Readonly<Record<string, readonly [string,
   const settle = (i: number, state: string): ReadonlyArray<Value> => [
     "net",
     1,
-    owed(i),
+    undelivered(i),
     all(state),
     all(1),
     all(null),
@@ -183,8 +183,8 @@ const statementsOf = (newest: number): Readonly<Record<string, readonly [string,
     offered: [sql.settle, (i) => settle(i, "offered")],
     delivered: [sql.settle, (i) => settle(i, "delivered")],
     dead: [sql.settle, (i) => settle(i, "dead")],
-    owed: [deliverySql.owed.postgres, () => ["net", "sink", 0, 256]],
-    oldestOwed: [deliverySql.oldestOwed.postgres, () => ["net", "sink"]],
+    undelivered: [deliverySql.undelivered.postgres, () => ["net", "sink", 0, 256]],
+    oldestUndelivered: [deliverySql.oldestUndelivered.postgres, () => ["net", "sink"]],
     openSlots: [deliverySql.openSlots.postgres, () => ["net"]],
     nextUndeliveredSink: [deliverySql.nextUndeliveredSink.postgres, () => ["net", ""]],
     undeliveredCount: [
@@ -198,7 +198,7 @@ const statementsOf = (newest: number): Readonly<Record<string, readonly [string,
     standingMembers: [rollbackSql.standingMembers.postgres, (i) => ["net", recent(i), 0, 100]],
     endMatches: [rollbackSql.endMatches.postgres, (i) => [from(recent(i)), next(i)]],
     deliveriesOf: [recipientSql.deliveriesOf.postgres, (i) => ["net", from(recent(i)), from(recent(i))]],
-    cancelOrDiscard: [rollbackSql.cancelOrDiscard.postgres, (i) => [1, owed(i)]],
+    cancelOrDiscard: [rollbackSql.cancelOrDiscard.postgres, (i) => [1, undelivered(i)]],
     reviveDead: [letterSql.reviveDead.postgres, (i) => ["net", recent(i), 0, 100]],
     deadLetters: [deadLettersSql({ sink: false, monitor: false, kinds: letterKinds }).postgres, () => [50, 0, "net"]],
     deadLettersOf: [

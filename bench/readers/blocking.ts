@@ -29,7 +29,7 @@ const fill = Effect.fnUntraced(function* (count: number, size: number) {
       return { id, monitor: "m", revision: "r", cursor, time: null, payload, sinks: SINKS }
     })
     const rest = { checkpoint: null, anchors: [], offer: new Map(), durable: new Set<string>(), effective: [] }
-    const { rows } = yield* storage.mint(owner, { upTo: matches.at(-1)!.cursor, matches, ...rest })
+    const { rows } = yield* storage.commitBatch(owner, { upTo: matches.at(-1)!.cursor, matches, ...rest })
     const outcomes = rows.map(({ seq }) => ({ seq, state: "dead", attempts: 8, reason: "transient: down" }) as const)
     yield* storage.settle(owner, { outcomes, offered: [] })
   }

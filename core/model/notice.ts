@@ -13,7 +13,7 @@ export const Notice = Schema.Struct({
 export type Notice = typeof Notice.Type
 
 /** A notice that one destination has not accepted yet. */
-export const OwedNotice = Schema.Struct({
+export const PendingNotice = Schema.Struct({
   /** The id of its delivery, which is the same on every attempt. */
   id: Schema.String,
   sink: Schema.String,
@@ -23,4 +23,4 @@ export const OwedNotice = Schema.Struct({
   /** All destinations that were given this notice. None of them gets it again if `sink` is deleted. */
   recipients: Schema.optionalKey(Schema.Array(Schema.String)),
 })
-export type OwedNotice = typeof OwedNotice.Type
+export type PendingNotice = typeof PendingNotice.Type

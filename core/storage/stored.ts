@@ -1,5 +1,5 @@
 import type { Cursor } from "../model/cursor.ts"
-import type { OwedNotice } from "../model/notice.ts"
+import type { PendingNotice } from "../model/notice.ts"
 import type { MonitorDefinition, NetworkDefinition, ResourceKind, SinkDefinition } from "../model/resource.ts"
 import type { RouteDefinition, SilenceDefinition } from "../model/routing.ts"
 import type { Derivation, WatchDefinition } from "../model/watch.ts"
@@ -155,7 +155,7 @@ export interface ResourceChanges {
   readonly inheritances?: ReadonlyArray<ListInheritance>
   readonly deleteLists?: ReadonlyArray<string>
   readonly seeds?: ReadonlyArray<SeedRecord>
-  readonly notices?: ReadonlyArray<OwedNotice>
+  readonly notices?: ReadonlyArray<PendingNotice>
   /** The rows of the audit log that describe this change. */
   readonly audit?: ReadonlyArray<AuditRow>
   /** The backfills and rechecks to start. Each replaces the last one with its id. */

@@ -53,7 +53,7 @@ const workOfNetwork = Effect.fnUntraced(function* ({ id, state, error, errorCode
       (isHostDefinition(definition) || isSendingModule(definition.module))
     )
   }
-  const busy = (yield* (yield* Storage).owedSinks(id)).find(isAwaited)
+  const busy = (yield* (yield* Storage).sinksWithBacklog(id)).find(isAwaited)
   return busy === undefined ? null : `sink ${busy} has not taken its deliveries`
 })
 

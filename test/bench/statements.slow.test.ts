@@ -5,7 +5,7 @@ import { runContender } from "../../bench/processes.ts"
 
 const assertRuns = async (contender: string, task: object) => {
   const { statements } = await runContender<{ statements: Array<StatementTimes> }>(contender, task, { execArgv: [] })
-  assert.include(statements.find(({ name }) => name === "owed")!.plan, "deliveries_owed")
+  assert.include(statements.find(({ name }) => name === "undelivered")!.plan, "deliveries_owed")
 }
 
 it("the bench runs the statements of SQLite", { tags: ["SQLite"] }, () =>

@@ -23,7 +23,7 @@ it.effect("a delivery that failed under 0.8.0 outlasts the retention with its ca
 
     yield* TestClock.setTime(Date.parse("2026-02-01"))
     const owner = yield* claim(storage, "main")
-    yield* storage.mint(owner, batch([], { upTo: at(1_000), checkpoint: at(1_000) }))
+    yield* storage.commitBatch(owner, batch([], { upTo: at(1_000), checkpoint: at(1_000) }))
     while (yield* storage.prune(owner, { journalDepth: 0, feedRetention: 0, actionRetention: 0, limit: 500 }));
 
     const left = (yield* actions.list({ action: "failed" })).deliveries.filter(({ network }) => network === "main")

@@ -22,8 +22,8 @@ const pass = Effect.fnUntraced(function* (seconds: number) {
 const full = Effect.fail(new StorageError({ operation: "write", reason: "the disk is full", retryable: true }))
 
 const start = Effect.fnUntraced(function* (feed = new ScriptedFeed(), path = ":memory:") {
-  const faults: Record<"mint" | "renew" | "send", Effect.Effect<void, StorageError>> = {
-    mint: Effect.void,
+  const faults: Record<"commitBatch" | "renew" | "send", Effect.Effect<void, StorageError>> = {
+    commitBatch: Effect.void,
     renew: Effect.void,
     send: Effect.void,
   }
@@ -33,7 +33,7 @@ const start = Effect.fnUntraced(function* (feed = new ScriptedFeed(), path = ":m
   const faulty = Storage.useSync((real) =>
     Storage.of({
       ...real,
-      mint: (...args) => Effect.andThen(fault("mint"), real.mint(...args)),
+      commitBatch: (...args) => Effect.andThen(fault("commitBatch"), real.commitBatch(...args)),
       renew: (...args) => Effect.andThen(fault("renew"), real.renew(...args)),
     }),
   )
@@ -106,7 +106,7 @@ describe("the heartbeat", () => {
 
   it.effect.each([
     ["the database accepts no write", "renew", full, "the disk is full"],
-    ["the database accepts only small writes", "mint", full, "the disk is full"],
+    ["the database accepts only small writes", "commitBatch", full, "the disk is full"],
     ["a write hangs", "renew", Effect.sleep("125 seconds"), "accepted no write within 10 s"],
     ["its receiver hangs", "send", Effect.never, "did not answer within 10 s"],
     ["sending it throws", "send", Effect.die(new Error("a bug")), "a bug"],

@@ -89,9 +89,9 @@ const neverOffered: Mutant = {
   about: new Set(["Crash"]),
   firstSeed: 6,
   shows: /is held$|not canonical|came in life/,
-  storage: ({ settle, mint }) => ({
+  storage: ({ settle, commitBatch }) => ({
     settle: (owner, input) => settle(owner, { ...input, offered: [] }),
-    mint: (owner, input) => mint(owner, { ...input, offer: new Map() }),
+    commitBatch: (owner, input) => commitBatch(owner, { ...input, offer: new Map() }),
   }),
 }
 
@@ -129,12 +129,12 @@ const lateRetractions: Mutant = {
 const oneLife: Mutant = {
   name: "a life is not counted",
   shows: /came after its retraction/,
-  storage: ({ mint, owed }) => {
+  storage: ({ commitBatch, undelivered }) => {
     const firstLife = <R extends { readonly life: number }>(row: R): R => ({ ...row, life: 1 })
     return {
-      mint: (owner, input) =>
-        Effect.map(mint(owner, input), (committed) => ({ ...committed, rows: committed.rows.map(firstLife) })),
-      owed: (network, sink, page) => Effect.map(owed(network, sink, page), (rows) => rows.map(firstLife)),
+      commitBatch: (owner, input) =>
+        Effect.map(commitBatch(owner, input), (committed) => ({ ...committed, rows: committed.rows.map(firstLife) })),
+      undelivered: (network, sink, page) => Effect.map(undelivered(network, sink, page), (rows) => rows.map(firstLife)),
     }
   },
 }
@@ -145,13 +145,13 @@ const staleWrites: Mutant = {
   name: "a write of an owner that was replaced is let in",
   about: new Set(["TakeOver"]),
   shows: /is held$|not canonical|came behind|lost:|is sent, behind the checkpoint/,
-  storage: ({ claim, mint, settle, checkpoint, retract, rewind, invalidate }, _, simulation) => {
+  storage: ({ claim, commitBatch, settle, checkpoint, retract, rewind, invalidate }, _, simulation) => {
     const newest = newestEpoch(simulation)
     const present = <O extends { readonly epoch: number }>(owner: O): O => ({ ...owner, epoch: newest.epoch })
     return {
       claim: (network, lease) =>
         Effect.tap(claim(network, lease), ({ epoch }) => Effect.sync(() => void (newest.epoch = epoch))),
-      mint: (owner, input) => mint(present(owner), input),
+      commitBatch: (owner, input) => commitBatch(present(owner), input),
       settle: (owner, input) => settle(present(owner), input),
       checkpoint: (owner, cursor) => checkpoint(present(owner), cursor),
       retract: (owner, limit, terms) => retract(present(owner), limit, terms),
@@ -164,10 +164,10 @@ const staleWrites: Mutant = {
 const consumedEarly: Mutant = {
   name: "hits are consumed outside the transaction of their emission",
   shows: /lost: (burst|crowd|once)/,
-  storage: ({ mint, settle }, _, simulation) => ({
+  storage: ({ commitBatch, settle }, _, simulation) => ({
     // As if the emission's rows were in memory alone.
-    mint: (owner, input) =>
-      Effect.tap(mint(owner, input), ({ rows }) => {
+    commitBatch: (owner, input) =>
+      Effect.tap(commitBatch(owner, input), ({ rows }) => {
         const outcomes = rows
           .filter(({ monitor }) => simulation.gated.has(monitor))
           .map(({ seq }) => ({ seq, state: "delivered", attempts: 1, reason: null }) as const)
@@ -181,18 +181,18 @@ const lastHit = perSimulation((): { match: NewMatch | null } => ({ match: null }
 const countedTwice: Mutant = {
   name: "a hit that is recorded again counts again",
   shows: /(came with|not canonical:.*,) (burst|crowd) /,
-  storage: ({ mint }, _, simulation) => {
+  storage: ({ commitBatch }, _, simulation) => {
     const last = lastHit(simulation)
     let isFirst = true
     return {
-      mint: (owner, input) => {
+      commitBatch: (owner, input) => {
         const hits = input.matches.filter(({ gate }) => gate?.gate.type === "threshold")
         const again = isFirst && hits.length > 0 ? last.match : null
         if (hits.length > 0) isFirst = false
         last.match = hits.at(-1) ?? last.match
-        if (again === null) return mint(owner, input)
+        if (again === null) return commitBatch(owner, input)
         const id = createHash("sha256").update(again.id).digest("hex")
-        return mint(owner, { ...input, matches: [{ ...again, id }, ...input.matches] })
+        return commitBatch(owner, { ...input, matches: [{ ...again, id }, ...input.matches] })
       },
     }
   },
@@ -201,24 +201,24 @@ const countedTwice: Mutant = {
 const leftStanding: Mutant = {
   name: "members of an emission below the fork are not taken back",
   shows: /not canonical:.*, (burst|crowd) /,
-  storage: ({ invalidate, owed, settle, mint }, _, simulation) => {
+  storage: ({ invalidate, undelivered, settle, commitBatch }, _, simulation) => {
     const blockOf = ({ sink, matchId }: DeliveryRow) => simulation.receivers.get(sink)?.known.get(matchId)?.block
     let from = 0
     let owner: Owner | null = null
     return {
-      mint: (by, input) => {
+      commitBatch: (by, input) => {
         owner = by
-        return mint(by, input)
+        return commitBatch(by, input)
       },
       invalidate: (by, what) => {
         owner = by
         from = what.from.primary
         return invalidate(by, what)
       },
-      owed: (network, sink, page) =>
+      undelivered: (network, sink, page) =>
         Effect.gen(function* () {
           while (true) {
-            const rows = yield* owed(network, sink, page)
+            const rows = yield* undelivered(network, sink, page)
             const below = rows.filter((row) => row.kind === "retracted" && (blockOf(row) ?? Infinity) <= from)
             if (below.length === 0 || owner === null) return rows
             const outcomes = below.map(({ seq }) => ({ seq, state: "delivered", attempts: 1, reason: null }) as const)
@@ -255,7 +255,7 @@ const lateDropped: Mutant = {
   script: omittedPast,
   shows: /lost: .*, which a node left out/,
   needsProviders: true,
-  storage: ({ mintLate }) => ({ mintLate: (owner, input) => mintLate(owner, { ...input, matches: [] }) }),
+  storage: ({ commitLate }) => ({ commitLate: (owner, input) => commitLate(owner, { ...input, matches: [] }) }),
 }
 
 const everRecorded = perSimulation(() => new Map<string, SourceRecord>())
@@ -266,13 +266,13 @@ const childrenStay: Mutant = {
   script: orphanedCreation,
   shows: /not canonical:.*, children/,
   needsProviders: true,
-  storage: ({ mint, records }, _, simulation) => {
+  storage: ({ commitBatch, records }, _, simulation) => {
     const recorded = everRecorded(simulation)
     return {
-      mint: (owner, input) => {
+      commitBatch: (owner, input) => {
         for (const { key, value } of input.forget ?? []) recorded.delete(`${key} ${value}`)
         for (const record of input.records ?? []) recorded.set(`${record.key} ${record.value}`, record)
-        return mint(owner, input)
+        return commitBatch(owner, input)
       },
       records: (network, page) =>
         page.after === null

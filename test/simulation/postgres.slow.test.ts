@@ -13,7 +13,7 @@ describe("the whole system over a simulated chain", { timeout: 1_800_000 }, () =
   it("keeps reminders, distinct values and reads on another network on PostgreSQL", async (test) => {
     const postgres = await Postgres.start()
     test.onTestFinished(() => postgres.close())
-    const steps = ["mint", "mintLate", "invalidate", "rewind"]
+    const steps = ["commitBatch", "commitLate", "invalidate", "rewind"]
     const script = killsOnly(steps.flatMap((step) => [`${step}:before`, `${step}:after`]))
     assert.deepStrictEqual(await runSeed(3, { postgres, moreRules: true, script }), [])
   })

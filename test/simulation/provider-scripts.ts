@@ -14,7 +14,7 @@ const catchUp = (driver: Driver) =>
   driver.round({
     bursts: [3],
     moods: calm,
-    trigger: { point: "mint:after", passing: 1 },
+    trigger: { point: "commitBatch:after", passing: 1 },
     event: { _tag: "Chain", events: [] },
     settles: true,
   })

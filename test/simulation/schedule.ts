@@ -57,7 +57,7 @@ export interface Round {
 }
 
 /** Points that a running network passes all the time. */
-const BUSY = ["mint", "settle", "checkpoint", "deliver"]
+const BUSY = ["commitBatch", "settle", "checkpoint", "deliver"]
 
 /** Points of a rollback. */
 const TAKING_BACK = ["invalidate", "retract", "rewind"]
@@ -128,7 +128,7 @@ const triggerOf = (random: Random, event: Event): Trigger => {
   // A replaced owner must not complete its pending write.
   if (event._tag === "TakeOver" && random.chance(0.7)) {
     return {
-      point: `${random.pick(["mint", "mint", "settle", "checkpoint", "rewind"])}:before`,
+      point: `${random.pick(["commitBatch", "commitBatch", "settle", "checkpoint", "rewind"])}:before`,
       passing: random.between(1, 3),
     }
   }

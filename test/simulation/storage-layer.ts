@@ -25,8 +25,8 @@ const WRITES = [
   "renew",
   "release",
   "begin",
-  "mint",
-  "mintLate",
+  "commitBatch",
+  "commitLate",
   "releaseConfirmed",
   "settle",
   "checkpoint",
@@ -46,13 +46,13 @@ const REPEATED = new Set<string>([
   "claim",
   "renew",
   "begin",
-  "mint",
+  "commitBatch",
   "settle",
   "checkpoint",
   "invalidate",
   "retract",
   "rewind",
-  "mintLate",
+  "commitLate",
   "releaseConfirmed",
   ...RULE_WRITES,
 ])
@@ -121,8 +121,8 @@ export const simulatedStorage = (real: Service, life: Life, simulation: Simulati
           simulation.preferred === life || simulation.holders.get(holder)?.isOver !== false
         return claim(network, { ...lease, isGone })
       }),
-    mint: (owner, input) =>
-      Effect.tap(wrapped.mint(owner, input), () =>
+    commitBatch: (owner, input) =>
+      Effect.tap(wrapped.commitBatch(owner, input), () =>
         Effect.sync(() => {
           simulation.committed = input.upTo.primary
         }),

@@ -89,8 +89,8 @@ export const unrest = (simulation: Simulation, life: Life): Effect.Effect<string
     if ((yield* storage.invalidation(NETWORK)) !== null) return "it takes something back"
     const records = simulation.rules === null ? [] : yield* storage.records(NETWORK, { after: null, limit: 10_000 })
     if (records.some(({ key }) => key === DEFERRED)) return "reads are deferred"
-    const { owed } = yield* storage.debts({ network: NETWORK })
-    if (owed > 0) return `it owes ${owed} deliveries`
+    const { undelivered } = yield* storage.countBacklog({ network: NETWORK })
+    if (undelivered > 0) return `it owes ${undelivered} deliveries`
     if (simulation.hasLedger) {
       const { open } = yield* ledgerBacklog(parts.actions)
       if (open > 0) return `${open} deliveries to actions are open`

@@ -22,8 +22,8 @@ const TIMEOUT_MS = 1_200_000
 const IDLE = "idle"
 
 /** The moments that each sample passes before it is committed, and from then on. */
-const UNCOMMITTED = ["putAnswers:before", "putAnswers:after", "mint:before"]
-const COMMITTED = ["mint:after", IDLE]
+const UNCOMMITTED = ["putAnswers:before", "putAnswers:after", "commitBatch:before"]
+const COMMITTED = ["commitBatch:after", IDLE]
 
 const FIRES = 3
 
@@ -140,7 +140,7 @@ const inTurn = (block: number, isMatch: boolean): string => {
 
 /** Further kill points: when it fires, and when it resolves. Other samples have no delivery. */
 const OF_MATCHES = [
-  ["mint:after", "mint:before"],
+  ["commitBatch:after", "commitBatch:before"],
   ["settle:before", "settle:after"],
   ["checkpoint:after", "checkpoint:before"],
 ] as const

@@ -168,7 +168,7 @@ const killAt = Effect.fnUntraced(function* (pipeline: Pipeline, server: Server, 
 const both = (...steps: ReadonlyArray<string>) => steps.flatMap((step) => [`${step}:before`, `${step}:after`])
 
 /** A kill while a match goes out, and one while it is retracted. */
-const OF_MATCH = both("mint", "offer", "deliver", "settle", "checkpoint")
+const OF_MATCH = both("commitBatch", "offer", "deliver", "settle", "checkpoint")
 const OF_RETRACTION = both("invalidate", "retract", "rewind", "deliver", "settle")
 const KILLS = OF_MATCH.map((point, i) => [point, OF_RETRACTION[i]!] as const)
 
@@ -183,7 +183,7 @@ describe.concurrent("the original message is corrected", () => {
           for (const [i, [first, second]] of kills.entries()) {
             const text = sentenceOf(PAYMENTS, i)
             // The kill may come between another destination's answer and its commit.
-            const duplicates = /^(?:mint|offer:before)/.test(first) ? 0 : 1
+            const duplicates = /^(?:commitBatch|offer:before)/.test(first) ? 0 : 1
             yield* waitForCheckpoint(yield* server.url, "net", pipeline.chain.head.number)
             server = yield* killAt(pipeline, server, first, () => pipeline.chain.mine(1, [transfer(PAYMENTS, 3, 4, i)]))
             yield* pipeline.shows(text, "open", duplicates)
@@ -243,7 +243,7 @@ describe("an alert that a silence kept back", () => {
         const pipeline = yield* setUp()
         const { chain } = pipeline
         let server = yield* pipeline.launch()
-        for (const [i, point] of [...both("mintLate"), "offer:after", "deliver:after"].entries()) {
+        for (const [i, point] of [...both("commitLate"), "offer:after", "deliver:after"].entries()) {
           const [url, text] = [yield* server.url, sentenceOf(GAUGE, i)]
           const put = (until: number) =>
             graphqlData(url, "mutation ($input: SilenceInput!) { putSilence(input: $input) { id } }", {
@@ -252,7 +252,7 @@ describe("an alert that a silence kept back", () => {
           yield* Effect.promise(() => put(Date.now() + 3_600_000))
           yield* waitForCheckpoint(url, "net", chain.mine(1, [transfer(GAUGE, 3, 4, i)]).head.number)
           server = yield* killAt(pipeline, server, point, () => void put(Date.now() + 2_000))
-          const duplicates = point.startsWith("mintLate") ? 0 : 1
+          const duplicates = point.startsWith("commitLate") ? 0 : 1
           yield* pipeline.shows(text, "open", duplicates)
           yield* pipeline.settled
           if (i % 2 === 0) chain.mine(1, [transfer(GAUGE, 3, 4, 50)])
@@ -273,7 +273,7 @@ describe("a loss that began and resolved in a silence", () => {
         const pipeline = yield* setUp()
         const { chain } = pipeline
         let server = yield* pipeline.launch()
-        for (const [i, point] of both("mintLate").entries()) {
+        for (const [i, point] of both("commitLate").entries()) {
           const url = yield* server.url
           const input = { id: "quiet", match: {}, until: new Date(Date.now() + 3_600_000).toISOString() }
           yield* Effect.promise(() =>

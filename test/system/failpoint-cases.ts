@@ -194,7 +194,7 @@ const failpointsOf = (side: "before" | "after"): ReadonlyArray<Failpoint> =>
 const failpointsByTurns = [failpointsOf("before"), failpointsOf("after")]
 
 const both = (names: ReadonlyArray<string>) => names.flatMap((step) => [`${step}:before`, `${step}:after`])
-const FLOW = both(["mint", "offer", "settle", "checkpoint", "invalidate", "retract", "rewind"])
+const FLOW = both(["commitBatch", "offer", "settle", "checkpoint", "invalidate", "retract", "rewind"])
 const HANGING = [...FLOW, ...both(["deliver"])]
 
 /** Declares the tests that kill, freeze and hang a server at its durable steps, on one database. */

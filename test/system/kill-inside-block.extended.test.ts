@@ -13,7 +13,7 @@ const MATCHES = 3_000
 const GROWTH = 70
 
 /** Holds the server after it has stored the first part of a block, so that this part is delivered before the kill. */
-const BETWEEN_PARTS: Failpoint = { point: "mint:before", passing: 2, fate: "hang" }
+const BETWEEN_PARTS: Failpoint = { point: "commitBatch:before", passing: 2, fate: "hang" }
 
 it.live("a block that is partly stored at a SIGKILL is retracted if it is replaced during the resumed range read", () =>
   Effect.gen(function* () {

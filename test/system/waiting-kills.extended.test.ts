@@ -181,7 +181,7 @@ it.live("a timelock's calls are told once, wherever the server is killed between
     yield* expect(gone.id, "warning resolved")
 
     // The block is committed first. The call is then judged in the background, and its match is committed late.
-    const points = ["mint:after", "mintLate:before", "mintLate:after", "deliver:before", "deliver:after"]
+    const points = ["commitBatch:after", "commitLate:before", "commitLate:after", "deliver:before", "deliver:after"]
     for (const [i, point] of points.entries()) {
       yield* harness.incidents(1 + i, 1 + i)
       const call = yield* killAt(point, sampled(handover), Effect.void)
@@ -330,7 +330,7 @@ it.live(
       yield* told(proposal.safeTxHash, "critical")
       yield* incidents(1, 1)
 
-      yield* killAt("mintLate:before", Effect.andThen(execute(proposal), harness.pass), Effect.void)
+      yield* killAt("commitLate:before", Effect.andThen(execute(proposal), harness.pass), Effect.void)
       yield* restart
       yield* told(proposal.safeTxHash, "critical critical")
       const running = yield* ask(timelock, run, 1n)

@@ -53,7 +53,7 @@ const checkBuffers = Effect.fnUntraced(function* (
     const before = registry.get(id)?.definition.buffer
     if (before !== "DURABLE" || buffer === "DURABLE" || throttle === null) continue
     for (const network of catalog.networks.keys()) {
-      if ((yield* storage.oldestOwed(network, id)) === null) continue
+      if ((yield* storage.oldestUndelivered(network, id)) === null) continue
       const reason =
         `sink "${id}" cannot give up its durable buffer yet: its throttle would turn the backlog of network ` +
         `"${network}" into dead letters; wait until it is sent, or speed that up by keeping DURABLE and removing ` +

@@ -1,6 +1,6 @@
 import { randomBytes } from "node:crypto"
 import { opensIncidents } from "../../flow/sinks/sink-handle.ts"
-import type { Notice, OwedNotice } from "../../model/notice.ts"
+import type { Notice, PendingNotice } from "../../model/notice.ts"
 import { sinksOfRoutes } from "../../model/routing.ts"
 import type { Catalog } from "../catalog/catalog.ts"
 import type { SinkRegistry } from "../sinks/sink-registry.ts"
@@ -25,12 +25,12 @@ export const noticeDestinations = (catalog: Catalog, sinks: SinkRegistry): Reado
 }
 
 /** What to store with the change that these notices tell of, at a time in ms. */
-export const owedNotices = (
+export const pendingNotices = (
   catalog: Catalog,
   sinks: SinkRegistry,
   notices: ReadonlyArray<Notice>,
   time: number,
-): ReadonlyArray<OwedNotice> =>
+): ReadonlyArray<PendingNotice> =>
   notices.flatMap((notice) => {
     const recipients = noticeDestinations(catalog, sinks)
     return recipients.map((sink) => ({ id: randomBytes(32).toString("hex"), sink, time, notice, recipients }))

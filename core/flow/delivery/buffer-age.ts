@@ -18,7 +18,7 @@ export const makeBufferAge = Effect.fnUntraced(function* (sink: string) {
       const now = clock.currentTimeMillisUnsafe()
       if (writtenAt !== null && now - readAt < STALE_MS) return Effect.void
       readAt = now
-      return storage.oldestOwed(network, sink).pipe(
+      return storage.oldestUndelivered(network, sink).pipe(
         Effect.map((oldest) => {
           writtenAt = oldest
         }),

@@ -39,8 +39,8 @@ type Operation = (...args: Array<never>) => Effect.Effect<unknown, StorageError 
 
 /** The commits of `Storage`, for which the runtime must say who waits for confirmations. */
 interface Commits {
-  readonly mint: (owner: Owner, input: CommitInput & WaitTerms) => Write<CommitResult>
-  readonly mintLate: (owner: Owner, input: LateCommitInput & WaitTerms) => Write<CommitResult>
+  readonly commitBatch: (owner: Owner, input: CommitInput & WaitTerms) => Write<CommitResult>
+  readonly commitLate: (owner: Owner, input: LateCommitInput & WaitTerms) => Write<CommitResult>
   readonly outbox?: Omit<Outbox, "deliverBacklog" | "replayed"> & {
     readonly deliverBacklog: (owner: Owner, limit: number, waits: WaitTerms) => Write<number>
     readonly replayed: (owner: Owner, outcome: DeliveryOutcome, waits: WaitTerms) => Write<boolean>

@@ -146,7 +146,7 @@ export const makeCommitter = Effect.fnUntraced(function* (
     const checkpoint = matches.length === 0 && tracker.inFlight === 0 ? status.waitingEvents.limit(upTo) : null
     const now = clock.currentTimeMillisUnsafe()
     activity.countUpTo(upTo, now)
-    const committed = yield* storage.mint(owner, {
+    const committed = yield* storage.commitBatch(owner, {
       upTo,
       confirmedHead: status.confirmedHead,
       anchors,
@@ -195,7 +195,7 @@ export const makeCommitter = Effect.fnUntraced(function* (
       Effect.fnUntraced(function* (span) {
         const found = yield* withDoubtsAsked(input.matches)
         const matches = withSilences(silencesAt(clock.currentTimeMillisUnsafe()), found)
-        const late = yield* storage.mintLate(owner, {
+        const late = yield* storage.commitLate(owner, {
           ...input,
           matches,
           isCritical,

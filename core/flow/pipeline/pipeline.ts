@@ -165,7 +165,7 @@ export const makePipeline = Effect.fnUntraced(function* (
   // Sending.
   const betweenBatches = Latch.makeUnsafe(true)
   const workers = yield* makeWorkers({
-    sinksWithBacklog: new Set(yield* storageWithoutRetries.owedSinks(network)),
+    sinksWithBacklog: new Set(yield* storageWithoutRetries.sinksWithBacklog(network)),
     settler,
     draining,
     toItem,

@@ -160,7 +160,7 @@ export const makeProcessor = Effect.fnUntraced(function* (
   }
   const storeSomeActivity = Effect.suspend(() =>
     activity.isDue
-      ? storage.mintLate(owner, { anchors: [], matches: [], activity: activity.take(), mustWait: confirmer.mustWait })
+      ? storage.commitLate(owner, { anchors: [], matches: [], activity: activity.take(), mustWait: confirmer.mustWait })
       : Effect.void,
   )
   const releaseHeld = Effect.suspend(() =>

@@ -82,9 +82,9 @@ export const crossingOf = (
   const mark = markOf(positions, network)
   if (position >= firstPosition) return { position, after: deeperReset(mark, restores.at(-1)) }
 
-  const through = (first: number, start: number, owed: Cursor | null): Crossing => ({
+  const through = (first: number, start: number, needed: Cursor | null): Crossing => ({
     position: restores.slice(first).reduce((at, { end, shift }) => Math.min(at, end) + shift, start),
-    after: lowest([owed, ...restores.slice(first).map(({ after }) => after)]),
+    after: lowest([needed, ...restores.slice(first).map(({ after }) => after)]),
   })
   const ending = endingOf(restores, position)
   if (ending >= 0) return through(ending, position, deeperReset(mark, restores[ending - 1]))

@@ -21,7 +21,7 @@ import type { LiveLog } from "./live-log.ts"
 import { PageSize, sizeOf, STEP_SIZE } from "./page-size.ts"
 import type { Positions } from "./position.ts"
 import type { RecentPages } from "./recent-pages.ts"
-import { owedAfter, requireNoneDeleted, stalenessWithResets, waiverOf } from "./staleness.ts"
+import { neededAfter, requireNoneDeleted, stalenessWithResets, waiverOf } from "./staleness.ts"
 import { awaitSlice, awaitSpareSlice } from "./time-slices.ts"
 import type { SharedItem } from "./view.ts"
 
@@ -153,16 +153,16 @@ export class FeedReader {
     this.#lastNetwork = network
     const { generation } = this.#log
     const upTo = this.#log.read.get(network)!
-    const owed = owedAfter(this.#positions, this.#filter, network)
+    const needed = neededAfter(this.#positions, this.#filter, network)
     const { kinds } = this.#filter
     if (kinds.length > 0) {
       const { limit } = this.#pageSize
       const after = this.#positions.get(network) ?? 0
       const monitors = this.#monitors?.length === 1 || this.#sparse.has(network) ? this.#monitors : undefined
       const page = yield* this.#shared.pages.read({ network, monitors, kinds, after, upTo, limit })
-      if (owed !== undefined) {
+      if (needed !== undefined) {
         // Checked after reading the page, so that a concurrent trim cannot go unnoticed.
-        const states = yield* storage.feedStates(network, new Map([[network, owed]]))
+        const states = yield* storage.feedStates(network, new Map([[network, needed]]))
         const stale = stalenessWithResets(this.#positions, this.#filter, states)
         if (stale !== null) return yield* stale
         yield* requireNoneDeleted(this.#positions, this.#filter)

@@ -29,7 +29,7 @@ import {
   type Positions,
   positionsBefore,
 } from "./position.ts"
-import { owedAfter, staleness, withWaiversOfPaging } from "./staleness.ts"
+import { neededAfter, staleness, withWaiversOfPaging } from "./staleness.ts"
 import { awaitSlice } from "./time-slices.ts"
 import { matchView } from "./view.ts"
 
@@ -199,8 +199,8 @@ export const matchesPage = Effect.fn("Feed.matches")(function* (given: MatchesRe
     const kinds = after.bound !== null && !isLast && showsSpared(request) ? [] : (["match"] as const)
     const filter = { ...itemFilter(request, kinds, monitors), strict: true }
     const positions = withWaiversOfPaging(after)
-    const owed = new Map(ends.map(({ network: id }) => [id, owedAfter(positions, filter, id)!]))
-    const stale = staleness(positions, filter, visibleTo(confinement, yield* storage.feedStates(network, owed)))
+    const needed = new Map(ends.map(({ network: id }) => [id, neededAfter(positions, filter, id)!]))
+    const stale = staleness(positions, filter, visibleTo(confinement, yield* storage.feedStates(network, needed)))
     if (stale !== null) return yield* stale
   }
   return page

@@ -34,7 +34,7 @@ export const waiverOf = (network: string): string => `@@${network}`
  * The position after which a reader must get every item of a network, so that a later trim is a gap. Undefined if no
  * trim there is a gap for this reader.
  */
-export const owedAfter = (positions: Positions, { strict }: ItemFilter, network: string): number | undefined => {
+export const neededAfter = (positions: Positions, { strict }: ItemFilter, network: string): number | undefined => {
   const position = positions.get(network)
   if (!strict) return position
   const waiver = positions.get(waiverOf(network))
@@ -73,7 +73,7 @@ const hasGapAfter = (position: number, filter: ItemFilter, { network, trims }: F
 
 const isStaleIn = (state: FeedState, positions: Positions, filter: ItemFilter): boolean => {
   if (mustCross(positions, state)) return true
-  const completeAfter = owedAfter(positions, filter, state.network)
+  const completeAfter = neededAfter(positions, filter, state.network)
   return completeAfter !== undefined && hasGapAfter(completeAfter, filter, state)
 }
 

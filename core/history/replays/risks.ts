@@ -55,7 +55,7 @@ export const queuedRetractionsAtRisk = Effect.fnUntraced(function* (
   for (const network of networks) {
     let afterSeq = 0
     while (true) {
-      const page = yield* storage.owed(network, sink, { kind: "retracted", afterSeq, limit: PAGE })
+      const page = yield* storage.undelivered(network, sink, { kind: "retracted", afterSeq, limit: PAGE })
       found.push(...page)
       if (page.length < PAGE) break
       afterSeq = page.at(-1)!.seq

@@ -71,7 +71,7 @@ export const reopenedBy = ({ storage, catalog, sinks, supervisors }: EngineParts
         return Effect.succeed(before.buffer !== buffer || startsDigests ? supervisors.networks() : [])
       // A sink that is being recreated may still have a backlog.
       return Effect.filter(supervisors.networks(), (network) =>
-        Effect.map(storage.oldestOwed(network, id), (since) => since !== null),
+        Effect.map(storage.oldestUndelivered(network, id), (since) => since !== null),
       )
     },
   )

@@ -37,7 +37,7 @@ type DeletionError = Conflict | NotOwner | StaleResources | StorageError
 
 export type RuleIds = Pick<ResourceChanges, "deleteRoutes" | "deleteSilences">
 
-type BacklogFilter = Parameters<Storage["Service"]["debts"]>[0]
+type BacklogFilter = Parameters<Storage["Service"]["countBacklog"]>[0]
 
 /** The preconditions for deleting a network. */
 export interface NetworkCheck {
@@ -136,13 +136,13 @@ export const makeDeletions = Effect.fnUntraced(function* (
     // Read first, because these alerts and events turn into a backlog.
     const hasAlerts = by.monitor === undefined && (yield* hasAlertsToResolve(by, isEnding))
     const waiting = by.monitor === undefined ? undefined : (yield* waitingOf([by.monitor])).get(by.monitor)
-    const { owed, unconfirmed, dead, actions } = yield* storage.debts(by)
+    const { undelivered, unconfirmed, dead, actions } = yield* storage.countBacklog(by)
     const ended = by.network === undefined || by.sink !== undefined ? [] : yield* storage.endedDefinitions(by.network)
     const remaining = [
       ...(ended.some(hasUnreadBlocks) ? ["has blocks to read for an edited or deleted payment monitor"] : []),
       ...(waiting ? [`has ${waitingText(waiting)}`] : []),
       ...(hasAlerts ? ["has alerts to resolve"] : []),
-      ...(owed > 0 ? [`has a backlog of ${counted(owed, "delivery", "deliveries")}`] : []),
+      ...(undelivered > 0 ? [`has a backlog of ${counted(undelivered, "delivery", "deliveries")}`] : []),
       ...(unconfirmed > 0
         ? [`has ${counted(unconfirmed, "delivery that waits", "deliveries that wait")} for confirmations`]
         : []),
@@ -167,9 +167,9 @@ export const makeDeletions = Effect.fnUntraced(function* (
   /** Fails while a rollback or retraction is pending, because receivers would be left with orphaned matches. */
   const requireNoRetractions = Effect.fnUntraced(function* (id: string) {
     if ((yield* storage.invalidation(id)) !== null) return yield* unfinished(id)
-    for (const sink of yield* storage.owedSinks(id)) {
-      const owed = yield* storage.owed(id, sink, { kind: "retracted", afterSeq: 0, limit: 1 })
-      if (owed.length > 0) return yield* unfinished(id)
+    for (const sink of yield* storage.sinksWithBacklog(id)) {
+      const undelivered = yield* storage.undelivered(id, sink, { kind: "retracted", afterSeq: 0, limit: 1 })
+      if (undelivered.length > 0) return yield* unfinished(id)
     }
   })
 
@@ -198,8 +198,8 @@ export const makeDeletions = Effect.fnUntraced(function* (
       yield* requireNoBacklog(`sink "${id}"`, { sink: id }, discard)
       // In a cluster, the other owners reopen their pipelines before the deletion returns.
       for (const network of cluster.address === null ? supervisors.networks() : []) {
-        const { owed, unconfirmed, dead } = yield* storage.debts({ network, sink: id })
-        if (owed + unconfirmed + dead > 0) yield* ownedHere(network)
+        const { undelivered, unconfirmed, dead } = yield* storage.countBacklog({ network, sink: id })
+        if (undelivered + unconfirmed + dead > 0) yield* ownedHere(network)
       }
       const dead = yield* deadRetractionsAtRisk(storage, { sink: id })
       const queued = yield* queuedRetractionsAtRisk(storage, catalog.networks.keys(), id)
@@ -290,7 +290,8 @@ export const makeDeletions = Effect.fnUntraced(function* (
       if (!enabled || catalog.monitors.get(id)?.stored.matchRevision !== stored.matchRevision) ending.add(id)
     }
     // Counting for each of thousands of monitors is slow, and usually there is nothing to count.
-    const hasAnyBacklog = deleted.monitor.size > 0 && Object.values(yield* storage.debts({})).some((count) => count > 0)
+    const hasAnyBacklog =
+      deleted.monitor.size > 0 && Object.values(yield* storage.countBacklog({})).some((count) => count > 0)
     const waiting = yield* waitingOf(deleted.monitor)
     const reasons: Array<string> = []
     for (const kind of ["network", "sink", "monitor"] as const) {

@@ -7,7 +7,7 @@ import { findArrivals } from "../../definitions/moves/arrivals.ts"
 import { findInheritances } from "../../definitions/moves/inherited-lists.ts"
 import { judgeMoves } from "../../definitions/moves/judge.ts"
 import { notesOfDeleted } from "../../definitions/moves/chains.ts"
-import { owedNotices } from "../../definitions/consequences/notices.ts"
+import { pendingNotices } from "../../definitions/consequences/notices.ts"
 import type { Deleted } from "../../definitions/seeds/prune.ts"
 import { shortenedWaitNotice, shortenedWaits } from "../../definitions/consequences/shortened-waits.ts"
 import { logWarnings } from "../../definitions/warnings/warnings.ts"
@@ -93,7 +93,7 @@ export const put = Effect.fnUntraced(function* <E>(
       putDerivations: derivations,
       deleteDerivations,
       seeds: [...seeds, ...derived.seeds, ...moves.notes, ...(yield* notesOfDeleted(parts, deleted.network))],
-      notices: owedNotices(catalog, parts.sinks, notices, yield* Clock.currentTimeMillis),
+      notices: pendingNotices(catalog, parts.sinks, notices, yield* Clock.currentTimeMillis),
     })
     for (const { tracked, skipped } of gaps) if (tracked) loadSkipped(tracked, skipped)
     for (const [id, text] of moves.unfinal) catalog.unfinalNetworks.set(id, text)

@@ -23,7 +23,7 @@ const countOf = Effect.fnUntraced(function* (network: string, sink: string, note
   let deliveries = 0
   let afterSeq = 0
   while (true) {
-    const { rows, lastSeq } = yield* storage.countOwed(network, sink, { afterSeq, limit: STEP })
+    const { rows, lastSeq } = yield* storage.countUndelivered(network, sink, { afterSeq, limit: STEP })
     deliveries += rows
     afterSeq = Math.max(afterSeq, lastSeq)
     if (rows < STEP) break
@@ -47,8 +47,8 @@ export const watchBacklogs = (
     const storage = yield* Storage
     const startedAt = yield* Clock.currentTimeMillis
     const backlogs: Array<SinkBacklog> = []
-    for (const sink of yield* storage.owedSinks(network)) {
-      const since = yield* storage.oldestOwed(network, sink)
+    for (const sink of yield* storage.sinksWithBacklog(network)) {
+      const since = yield* storage.oldestUndelivered(network, sink)
       if (since !== null) backlogs.push({ sink, deliveries: yield* countOf(network, sink, notes), since })
     }
     onCounted({ backlogs, orphans: yield* countOrphans(network, backlogs) })

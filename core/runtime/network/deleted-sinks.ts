@@ -13,7 +13,7 @@ const PAGE = 512
 export const settleDeletedSinks = Effect.gen(function* () {
   const storage = yield* Storage
   const { network, owner, metrics, sinkHandle } = yield* OwnedNetwork
-  const unknown = (yield* storage.owedSinks(network)).filter((sink) => sinkHandle(sink).isMissing)
+  const unknown = (yield* storage.sinksWithBacklog(network)).filter((sink) => sinkHandle(sink).isMissing)
   if (unknown.length === 0) return
   // This process may just not know a new sink yet.
   const stored = new Set((yield* storage.resources).sinks.map(({ definition }) => definition.id))
@@ -21,7 +21,7 @@ export const settleDeletedSinks = Effect.gen(function* () {
     const reason = letterReason.sink_missing(sink)
     yield* Effect.logWarning(`undelivered events become dead letters: ${reason}`).pipe(Effect.annotateLogs({ sink }))
     for (let afterSeq = 0; ;) {
-      const rows = yield* storage.owed(network, sink, { afterSeq, limit: PAGE })
+      const rows = yield* storage.undelivered(network, sink, { afterSeq, limit: PAGE })
       if (rows.length === 0) break
       const dead = rows.map((row) => {
         const outcome: DeliveryOutcome = {

@@ -25,7 +25,7 @@ const countQueued = Effect.fnUntraced(function* (network: string, sink: string) 
   let count = 0
   let afterSeq = 0
   while (true) {
-    const page = yield* storage.owed(network, sink, { afterSeq, limit: PAGE })
+    const page = yield* storage.undelivered(network, sink, { afterSeq, limit: PAGE })
     count += page.filter(({ kind }) => kind === "retracted").length
     const last = page[PAGE - 1]
     if (last?.kind !== "retracted") return count

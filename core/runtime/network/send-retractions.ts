@@ -77,7 +77,7 @@ export const makeRetractions = Effect.fnUntraced(function* (
   const hasOnlyResolvingMatches = Effect.fnUntraced(function* (sink: string) {
     for (let afterSeq = 0; ;) {
       const page = { kind: "match", afterSeq, limit: PAGE } as const
-      const rows = yield* storage.owed(network, sink, page)
+      const rows = yield* storage.undelivered(network, sink, page)
       if (rows.length === 0) return afterSeq > 0
       if (!rows.every(({ payload }) => isResolvedByChange(payload))) return false
       afterSeq = rows.at(-1)!.seq
@@ -116,7 +116,7 @@ export const makeRetractions = Effect.fnUntraced(function* (
     const feed = Effect.gen(function* () {
       let afterSeq = 0
       while (!draining.isBegun) {
-        const rows = yield* storage.owed(network, sink, { kind: "retracted", afterSeq, limit: PAGE })
+        const rows = yield* storage.undelivered(network, sink, { kind: "retracted", afterSeq, limit: PAGE })
         yield* worker.enqueue(rows.map(toItem))
         if (rows.length < PAGE) break
         afterSeq = rows.at(-1)!.seq
@@ -135,7 +135,7 @@ export const makeRetractions = Effect.fnUntraced(function* (
       if (mode === "rollback") span = yield* activeSpan
       const settler = yield* makeSettler(() => {})
       const settling = yield* Effect.forkScoped(settler.run)
-      const sinks = yield* storage.owedSinks(network)
+      const sinks = yield* storage.sinksWithBacklog(network)
       const sending = Effect.forEach(sinks, (sink) => sendTo(sink, settler), {
         concurrency: "unbounded",
         discard: true,

@@ -1,5 +1,5 @@
 /*
- * Commits a batch of matches, on either database: `Storage.mint` and `Storage.mintLate`. Each match gets its life, passes
+ * Commits a batch of matches, on either database, for `commitBatch` and `commitLate`. Each match gets its life, passes
  * its gate (commit-gates.ts), and is stored with its feed position and one delivery for each sink. A payment may be
  * set aside instead (set-aside/screen.ts).
  *
@@ -188,9 +188,9 @@ function* commitLate(network: NetworkRow, input: LateCommitInput & WaitTerms, no
   return backfilled === undefined ? committed : { ...committed, rows: [...backfilled.retractions, ...committed.rows] }
 }
 
-export const commitOperations = ({ write }: Database): Pick<CommitOperations, "mint" | "mintLate"> => ({
-  mint: (owner, input) =>
+export const commitOperations = ({ write }: Database): Pick<CommitOperations, "commitBatch" | "commitLate"> => ({
+  commitBatch: (owner, input) =>
     write("mint", owner, (network, now) => commit(network, { ...input, ...waitTermsOf(input) }, now), ONCE),
-  mintLate: (owner, input) =>
+  commitLate: (owner, input) =>
     write("mintLate", owner, (network, now) => commitLate(network, { ...input, ...waitTermsOf(input) }, now), ONCE),
 })

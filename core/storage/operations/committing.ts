@@ -86,8 +86,7 @@ export interface CommitResult {
 
 export interface CommitOperations {
   /**
-   * Commits a batch in one transaction. It has nothing to do with the mint of a token: the names `mint` and `mintLate`
-   * are fixed, because users see them as the `operation` of metrics and errors.
+   * Commits a batch in one transaction.
    *
    * Lives: a match that is already canonical is skipped. A retracted match starts its next life. A match without a row
    * in a journal gap starts life 1 + the number of invalidations.
@@ -99,9 +98,9 @@ export interface CommitOperations {
    * Outbox: with `actions`, deliveries to the outbox sink are stored as delivered, each with an event for the actions
    * that subscribe to the monitor.
    */
-  readonly mint: (owner: Owner, input: CommitInput) => Write<CommitResult>
+  readonly commitBatch: (owner: Owner, input: CommitInput) => Write<CommitResult>
   /** Commits the late matches whose hash equals the stored anchor. They do not move `committed`. */
-  readonly mintLate: (owner: Owner, input: LateCommitInput) => Write<CommitResult>
+  readonly commitLate: (owner: Owner, input: LateCommitInput) => Write<CommitResult>
   /** The payloads of the canonical matches and gate hits in a range of primaries. May contain duplicates. */
   readonly payloads: (
     network: string,
@@ -118,7 +117,7 @@ export const payloadSql = {
     UNION ALL SELECT payload FROM gate_hits WHERE ${IN_RANGE}`,
 }
 
-export const payloadOperations = ({ read }: Database): Omit<CommitOperations, "mint" | "mintLate"> => ({
+export const payloadOperations = ({ read }: Database): Omit<CommitOperations, "commitBatch" | "commitLate"> => ({
   payloads: (network, from, to, monitors) =>
     read("payloads", function* () {
       const only = monitors === undefined ? null : JSON.stringify(monitors)

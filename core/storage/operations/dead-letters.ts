@@ -60,7 +60,9 @@ export interface DeadLetterOperations {
     page: { readonly after: number; readonly limit: number },
   ) => Read<ReadonlyArray<AutoReplayKey>>
   /** Whether the sink has an undelivered retraction for another life of the dead letter's match. */
-  readonly isRetractionOwed: (letter: Pick<DeadLetterRow, "network" | "sink" | "matchId" | "cursor">) => Read<boolean>
+  readonly hasUndeliveredRetraction: (
+    letter: Pick<DeadLetterRow, "network" | "sink" | "matchId" | "cursor">,
+  ) => Read<boolean>
   /**
    * Stores the outcome of a replay. Until then, the row remains a dead letter. After a failure it keeps its order and
    * time, and gets the new attempts, reason, cause and `autoReplay`. Returns false and changes nothing if the row is no longer a dead
@@ -303,7 +305,7 @@ export const deadLetterOperations = ({ read, write, storable }: Database): DeadL
   autoReplays: (network, sink, { after, limit }) =>
     read("autoReplays", () => AUTO_REPLAY.all(letterSql.autoReplays, network, sink, after, limit)),
 
-  isRetractionOwed: ({ network, sink, matchId, cursor }) =>
+  hasUndeliveredRetraction: ({ network, sink, matchId, cursor }) =>
     read("isRetractionOwed", function* () {
       const found = yield* all(
         letterSql.undeliveredRetraction,

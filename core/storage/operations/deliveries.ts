@@ -88,7 +88,7 @@ export interface DeliveryOperations {
    */
   readonly settle: (owner: Owner, input: SettleInput) => Write<void>
   /** A network's undelivered rows for a sink, in `seq` order after `afterSeq`. With `among`, just those rows, in any order. */
-  readonly owed: (
+  readonly undelivered: (
     network: string,
     sink: string,
     page: {
@@ -103,11 +103,11 @@ export interface DeliveryOperations {
   /** The cursors of the undelivered rows that the checkpoint waits for, in order, with their row counts. */
   readonly openSlots: (network: string) => Read<ReadonlyArray<{ readonly cursor: Cursor; readonly rows: number }>>
   /** The sinks for which a network has undelivered rows. */
-  readonly owedSinks: (network: string) => Read<ReadonlyArray<string>>
+  readonly sinksWithBacklog: (network: string) => Read<ReadonlyArray<string>>
   /** When the network's oldest undelivered row for a sink was written, in ms. Null if there is none. */
-  readonly oldestOwed: (network: string, sink: string) => Read<number | null>
+  readonly oldestUndelivered: (network: string, sink: string) => Read<number | null>
   /** Counts up to `limit` undelivered rows after `afterSeq`, and returns the last `seq`. Reads only an index. */
-  readonly countOwed: (
+  readonly countUndelivered: (
     network: string,
     sink: string,
     page: { readonly afterSeq: number; readonly limit: number },
@@ -182,7 +182,7 @@ export const UNDELIVERED = sql`deliveries d ${indexedBy("deliveries_owed")} ${MA
   WHERE d.settled_at IS NULL AND (d.kind = 'retracted' OR m.ended = 0)`
 
 export const deliverySql = {
-  owed: sql`SELECT ${DELIVERY} FROM ${UNDELIVERED}
+  undelivered: sql`SELECT ${DELIVERY} FROM ${UNDELIVERED}
     AND d.network = $1 AND d.sink = $2 AND d.seq > $3 ORDER BY d.seq LIMIT $4`,
   undeliveredOfKind: sql`SELECT ${DELIVERY} FROM ${UNDELIVERED}
     AND d.network = $1 AND d.sink = $2 AND d.seq > $3 AND d.kind = $5 ORDER BY d.seq LIMIT $4`,
@@ -194,8 +194,8 @@ export const deliverySql = {
   openSlots: sql`SELECT ${OPEN_SLOT} FROM ${UNDELIVERED} AND d.network = $1 AND d.slot = 1
     GROUP BY d.primary_pos, d.secondary_pos ORDER BY d.primary_pos, d.secondary_pos`,
   nextUndeliveredSink: sql`SELECT ${d.sink} FROM ${UNDELIVERED} AND d.network = $1 AND d.sink > $2 ORDER BY d.sink LIMIT 1`,
-  oldestOwed: sql`SELECT ${d.createdAt} FROM ${UNDELIVERED} AND d.network = $1 AND d.sink = $2 ORDER BY d.seq LIMIT 1`,
-  countOwed: sql`SELECT ${COUNT} FROM (SELECT seq FROM deliveries ${indexedBy("deliveries_owed")}
+  oldestUndelivered: sql`SELECT ${d.createdAt} FROM ${UNDELIVERED} AND d.network = $1 AND d.sink = $2 ORDER BY d.seq LIMIT 1`,
+  countUndelivered: sql`SELECT ${COUNT} FROM (SELECT seq FROM deliveries ${indexedBy("deliveries_owed")}
     WHERE network = $1 AND sink = $2 AND settled_at IS NULL AND seq > $3 ORDER BY seq LIMIT $4) n`,
 }
 
@@ -224,12 +224,12 @@ function* storeRest(
 }
 
 export const deliveryOperations = ({ read }: Database): Omit<DeliveryOperations, "settle"> => ({
-  owed: (network, sink, { kind, afterSeq, limit, among }) =>
+  undelivered: (network, sink, { kind, afterSeq, limit, among }) =>
     read("owed", function* () {
       if (among !== undefined) return yield* readUndelivered(network, sink, among)
       const found =
         kind === undefined
-          ? yield* DELIVERY.all(deliverySql.owed, network, sink, afterSeq, limit)
+          ? yield* DELIVERY.all(deliverySql.undelivered, network, sink, afterSeq, limit)
           : yield* DELIVERY.all(deliverySql.undeliveredOfKind, network, sink, afterSeq, limit, kind)
       return found.map(toDeliveryRow(network, sink))
     }),
@@ -238,7 +238,7 @@ export const deliveryOperations = ({ read }: Database): Omit<DeliveryOperations,
 
   openSlots: (network) => read("openSlots", () => OPEN_SLOT.all(deliverySql.openSlots, network)),
 
-  owedSinks: (network) =>
+  sinksWithBacklog: (network) =>
     read("owedSinks", function* () {
       const sinks: Array<string> = []
       // One lookup per sink: the index is ordered by sink.
@@ -249,15 +249,15 @@ export const deliveryOperations = ({ read }: Database): Omit<DeliveryOperations,
       }
     }),
 
-  oldestOwed: (network, sink) =>
+  oldestUndelivered: (network, sink) =>
     read("oldestOwed", function* () {
-      const [createdAt] = yield* d.createdAt.all(deliverySql.oldestOwed, network, sink)
+      const [createdAt] = yield* d.createdAt.all(deliverySql.oldestUndelivered, network, sink)
       return createdAt ?? null
     }),
 
-  countOwed: (network, sink, { afterSeq, limit }) =>
+  countUndelivered: (network, sink, { afterSeq, limit }) =>
     read("countOwed", function* () {
-      const [count] = yield* COUNT.all(deliverySql.countOwed, network, sink, afterSeq, limit)
+      const [count] = yield* COUNT.all(deliverySql.countUndelivered, network, sink, afterSeq, limit)
       return count!
     }),
 })

@@ -1,4 +1,4 @@
-import type { OwedNotice } from "../../model/notice.ts"
+import type { PendingNotice } from "../../model/notice.ts"
 import { columnsOf, rowOf } from "../columns.ts"
 import { FaultAlertEntity } from "../entities/alerts.ts"
 import { type Database, type Read, run } from "../queries.ts"
@@ -17,7 +17,7 @@ export interface FaultRow {
 }
 
 /** The row of a new notice. No process holds it, so the first that can send it takes it over. */
-export const noticeRow = (notice: OwedNotice): FaultRow => ({
+export const noticeRow = (notice: PendingNotice): FaultRow => ({
   slot: `${NOTICE_SLOT}${notice.id}`,
   holder: "",
   state: JSON.stringify(notice),

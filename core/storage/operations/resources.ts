@@ -41,8 +41,12 @@ export interface ResourceOperations {
   readonly change: (changes: ResourceChanges) => Effect.Effect<number, StorageError | StaleResources>
   readonly seeds: Read<ReadonlyArray<SeedRecord>>
   /** Counts what a deletion would drop: undelivered and unconfirmed rows, dead letters and unfinished deliveries to actions. */
-  readonly debts: (by: { readonly network?: string; readonly monitor?: string; readonly sink?: string }) => Read<{
-    readonly owed: number
+  readonly countBacklog: (by: {
+    readonly network?: string
+    readonly monitor?: string
+    readonly sink?: string
+  }) => Read<{
+    readonly undelivered: number
     readonly unconfirmed: number
     readonly dead: number
     readonly actions: number
@@ -143,15 +147,15 @@ export const resourceOperations = ({ read }: Database): Omit<ResourceOperations,
       PROGRESS.all(resourceSql.monitorProgressPage, JSON.stringify(networks), after, limit),
     ),
 
-  debts: ({ network, sink, monitor }) =>
+  countBacklog: ({ network, sink, monitor }) =>
     read("debts", function* () {
       const by = { network: network !== undefined, sink: sink !== undefined, monitor: monitor !== undefined }
-      const owed = yield* readNumber(undeliveredCountSql(by), network, sink, monitor)
+      const undelivered = yield* readNumber(undeliveredCountSql(by), network, sink, monitor)
       const unconfirmed = yield* readNumber(undeliveredCountSql(by, "unconfirmed"), network, sink, monitor)
       const dead = yield* readNumber(deadLetterCountSql(by), network, sink, monitor)
-      if (by.sink && sink !== OUTBOX_SINK) return { owed, unconfirmed, dead, actions: 0 }
+      if (by.sink && sink !== OUTBOX_SINK) return { undelivered, unconfirmed, dead, actions: 0 }
       const type = monitor === undefined ? undefined : matchType(monitor)
       const actions = yield* readNumber(openActionsSql({ network: by.network, type: by.monitor }), network, type)
-      return { owed, unconfirmed, dead, actions }
+      return { undelivered, unconfirmed, dead, actions }
     }),
 })

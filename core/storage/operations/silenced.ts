@@ -1,4 +1,4 @@
-import type { OwedNotice } from "../../model/notice.ts"
+import type { PendingNotice } from "../../model/notice.ts"
 import { type Emission, emissionOf, type NewMatch } from "../../rules/gates/emission.ts"
 import type { NetworkRow } from "../network-row.ts"
 import { type Queries, run } from "../queries.ts"
@@ -16,7 +16,7 @@ export interface Release {
   /** The held matches among `done` whose notes stay, each with its successor. */
   readonly superseded: ReadonlyArray<HeldNote>
   /** The notices that list the critical matches which were held back. */
-  readonly notices: ReadonlyArray<OwedNotice>
+  readonly notices: ReadonlyArray<PendingNotice>
 }
 
 function* forgetHeld(network: string, held: ReadonlyArray<HeldPlace>): Queries<void> {

@@ -86,13 +86,13 @@ export const sinkActivitySql = {
     ${NOTED.map((column) => `${column} = coalesce(excluded.${column}, a.${column})`).join(", ")}`,
   sinkNotes: sql`SELECT ${NOTE} FROM sink_activity`,
   // Skips from sink to sink in the index, so networks and sinks without a backlog cost almost nothing.
-  backlogs: sql`WITH RECURSIVE owed (network, sink) AS (
+  backlogs: sql`WITH RECURSIVE behind (network, sink) AS (
       SELECT p.network, (SELECT d.sink FROM ${waitingOf("p.network")} ORDER BY d.sink LIMIT 1) FROM pipelines p
       UNION ALL
       SELECT o.network, (SELECT d.sink FROM ${waitingOf("o.network")} AND d.sink > o.sink ORDER BY d.sink LIMIT 1)
-      FROM owed o WHERE o.sink IS NOT NULL)
+      FROM behind o WHERE o.sink IS NOT NULL)
     SELECT ${BACKLOG}
-    FROM owed o LEFT JOIN sink_activity a ON a.network = o.network AND a.sink = o.sink AND a.counted >= ${LARGE_BACKLOG}
+    FROM behind o LEFT JOIN sink_activity a ON a.network = o.network AND a.sink = o.sink AND a.counted >= ${LARGE_BACKLOG}
       AND a.counted_seq >= (SELECT d.seq FROM ${OF_PAIR} ORDER BY d.seq LIMIT 1)
     WHERE o.sink IS NOT NULL`,
 }

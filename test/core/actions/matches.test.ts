@@ -244,7 +244,7 @@ describe("matches for a program's actions", () => {
       const owner = yield* db.storage.claim("test", { holder: "it", ms: 15_000, isGone: () => true })
       yield* db.storage.invalidate(owner, { from: { primary: 0, secondary: 0 }, cause: "rewound" })
       yield* db.storage.retract(owner, 100)
-      assert.lengthOf(yield* db.storage.owed("test", "actions", { afterSeq: 0, limit: 10 }), 1)
+      assert.lengthOf(yield* db.storage.undelivered("test", "actions", { afterSeq: 0, limit: 10 }), 1)
       yield* db.storage.release(owner)
       const runtime = yield* db.start({ plugins: [scriptedSource(feed)], actions: [credit], settings })
       yield* waitForEnd(runtime, 2)

@@ -162,7 +162,7 @@ describe("a watch", () => {
       yield* derive(server, ["w", A], ["a"], { sinks: ["chat"], gate: { type: "edge" } })
       down.add("chat")
       feed.append([transfer(1)])
-      yield* waitFor("a backlog", server.storage.debts({ monitor: "a" }), ({ owed }) => owed > 0)
+      yield* waitFor("a backlog", server.storage.countBacklog({ monitor: "a" }), ({ undelivered }) => undelivered > 0)
       yield* server.resources.deleteWatch("w")
       down.clear()
       yield* waitUntil("the alarm and its end", () => messages.length >= 2)

@@ -80,7 +80,7 @@ it.live("the undo of a rewind is not live, although the network has already read
 it.live("a batch has the whole of a block that takes several commits", () =>
   Effect.gen(function* () {
     const { chain, table, server, untilRows } = yield* withSlowStorage
-    server.before.mint = server.nextRound
+    server.before.commitBatch = server.nextRound
     const transfers = range(4, 153).map((value) => transfer(1, 8, 9, value))
     chain.mine(1, transfers)
     yield* untilRows(153)

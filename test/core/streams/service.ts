@@ -103,7 +103,10 @@ export const makeService = Effect.fnUntraced(function* (options: Options = {}) {
     const stored = Context.get(yield* Layer.buildWithScope(Layer.fresh(database.storage), scope), Storage)
     /** The runtime prunes only every ten seconds. To prune at once, a test needs the lease under which it writes. */
     let owner: Owner | undefined
-    const storage: typeof stored = { ...stored, mint: (writer, ...rest) => stored.mint((owner = writer), ...rest) }
+    const storage: typeof stored = {
+      ...stored,
+      commitBatch: (writer, ...rest) => stored.commitBatch((owner = writer), ...rest),
+    }
     const logs: Array<string> = []
     const layer = Blockwatcher.layer({
       storage: Layer.succeed(Storage, storage),

@@ -17,7 +17,7 @@ export const startWithSlowStorage = Effect.fnUntraced(function* (
   const stored = Context.get(yield* Layer.build(layerSqlite({ path: ":memory:" })), Storage)
   const noWait: Effect.Effect<unknown> = Effect.void
   /** What each operation waits for. A test replaces these. */
-  const before = { networkSnapshot: noWait, feedPage: noWait, mint: noWait }
+  const before = { networkSnapshot: noWait, feedPage: noWait, commitBatch: noWait }
   let snapshots = 0
   let owner: Owner | undefined
   const storage: typeof stored = {
@@ -27,7 +27,8 @@ export const startWithSlowStorage = Effect.fnUntraced(function* (
       return Effect.andThen(before.networkSnapshot, () => stored.networkSnapshot(...input))
     },
     feedPage: (page) => Effect.andThen(before.feedPage, () => stored.feedPage(page)),
-    mint: (writer, ...rest) => Effect.andThen(before.mint, () => stored.mint((owner = writer), ...rest)),
+    commitBatch: (writer, ...rest) =>
+      Effect.andThen(before.commitBatch, () => stored.commitBatch((owner = writer), ...rest)),
   }
   const config = { chain_id: 1, url: node.url, confirmations: 0, poll_interval_ms: 20, start }
   const layer = Blockwatcher.layer({

@@ -253,7 +253,7 @@ describe("a Stream that has scanned, in a program of 0.13.0,", () => {
       pay(1, [1])
       const server = yield* startWithSlowStorage(node, [transfersOf("other", [5])], 1)
       const [isCommitting, mayCommit] = [yield* Latch.make(), yield* Latch.make()]
-      server.before.mint = Effect.andThen(isCommitting.open, mayCommit.await)
+      server.before.commitBatch = Effect.andThen(isCommitting.open, mayCommit.await)
       chain.mine(1, [transfer(1, 8, 9, 2), transfer(5, 8, 9, 0)])
       yield* isCommitting.await
       yield* server.putMonitor(v1[0])

@@ -47,7 +47,7 @@ it.live(
         for (const value of values) chain.mine(1, [transfer(1, 2, 3, value)])
         yield* waitForCheckpoint(runtime, "net", chain.head.number)
         yield* waitFor("the last is credited", amounts, (all) => all.includes(expected.at(-1)!))
-        yield* waitFor("the sink has no backlog", storage.debts({}), ({ owed }) => owed === 0)
+        yield* waitFor("the sink has no backlog", storage.countBacklog({}), ({ undelivered }) => undelivered === 0)
         assert.sameMembers(yield* amounts, expected)
       })
 

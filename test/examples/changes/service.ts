@@ -85,7 +85,7 @@ export const startLedgers = Effect.fnUntraced(function* (
     /** Compares both ledgers with the chain's payments, once everything up to its head is delivered. */
     const assertCredited = Effect.fnUntraced(function* (head: number, payments: ReadonlyArray<Paid>) {
       for (const network of Object.keys(starts)) yield* waitForCheckpoint(runtime, network, head)
-      yield* waitFor("the sinks have no backlog", storage.debts({}), ({ owed }) => owed === 0)
+      yield* waitFor("the sinks have no backlog", storage.countBacklog({}), ({ undelivered }) => undelivered === 0)
       yield* waitFor("the action is done", Context.get(runtime, Actions).counts, (all) =>
         all.every(({ action, state }) => action !== name || !["waiting", "running"].includes(state)),
       )

@@ -86,7 +86,7 @@ export class Backfills {
     yield* driver.change(`backfill ${monitor.id} from ${from}`, ({ resources }) =>
       resources.backfillMonitor(monitor.id, { from, sinks: [monitor.id] }),
     )
-    const trigger = { point: `mintLate:${random.pick(["before", "after"])}`, passing: random.between(1, 4) }
+    const trigger = { point: `commitLate:${random.pick(["before", "after"])}`, passing: random.between(1, 4) }
     return { ...round, trigger }
   })
 

@@ -19,9 +19,9 @@ const unordered: Mutant = {
   needsBackfills: true,
   about: new Set(["Pause"]),
   shows: /the backfill of .* out of order|past-\d+: .* came behind/,
-  storage: ({ mintLate }) => ({
-    mintLate: (owner, { backfill, ...input }) =>
-      mintLate(owner, {
+  storage: ({ commitLate }) => ({
+    commitLate: (owner, { backfill, ...input }) =>
+      commitLate(owner, {
         ...input,
         ...(backfill && { backfill: { ...backfill, emissions: backfill.emissions.toReversed() } }),
       }),

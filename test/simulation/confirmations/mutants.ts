@@ -27,9 +27,9 @@ const oldSeq: Mutant = {
   script: playSteps([forkDeeply, backfill]),
   shows: /^after-9: lost:|does not become quiet: it owes/,
   trigger: `AFTER UPDATE OF seq ${WAS_WAITING} BEGIN UPDATE deliveries SET seq = old.seq WHERE seq = new.seq; END`,
-  storage: ({ releaseConfirmed, owed }) => ({
+  storage: ({ releaseConfirmed, undelivered }) => ({
     releaseConfirmed: Effect.fnUntraced(function* (owner, page) {
-      const backlog = owed(owner.network, page.recipient, { afterSeq: 0, limit: 10_000 })
+      const backlog = undelivered(owner.network, page.recipient, { afterSeq: 0, limit: 10_000 })
       const before = new Set((yield* backlog).map(({ seq }) => seq))
       yield* releaseConfirmed(owner, page)
       return (yield* backlog).filter(({ seq }) => !before.has(seq))

@@ -84,10 +84,10 @@ export class WaitingRecipients {
     const pages = new Random(this.#simulation.seed, "pages")
     return {
       ...storage,
-      mint: (owner, input) => (learn(input.matches), storage.mint(owner, input)),
-      mintLate: (owner, input) => {
+      commitBatch: (owner, input) => (learn(input.matches), storage.commitBatch(owner, input)),
+      commitLate: (owner, input) => {
         learn(input.backfill?.emissions.flat() ?? input.matches)
-        return storage.mintLate(owner, input)
+        return storage.commitLate(owner, input)
       },
       rewind: (owner, depth) =>
         Effect.tap(storage.rewind(owner, depth), ({ gap }) =>

@@ -103,7 +103,7 @@ export const forkWhileDown: Step = Effect.fnUntraced(function* (simulation, driv
 const forkWhileCatchingUp: Step = Effect.fnUntraced(function* (simulation, driver) {
   yield* kill(driver)
   grow(simulation, 80, 120)
-  const step = randomOf(simulation).pick(["mint", "releaseConfirmed"])
+  const step = randomOf(simulation).pick(["commitBatch", "releaseConfirmed"])
   let hasForked = false
   simulation.points.arm({ point: `${step}:after`, passing: randomOf(simulation).between(1, 2) }, () => {
     reorganise(simulation, lagsOf(simulation.seed).finalized - 20)

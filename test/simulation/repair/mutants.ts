@@ -7,9 +7,9 @@ export const REPAIR_MUTANTS: ReadonlyArray<Mutant> = [
     needsRepairs: true,
     about: new Set(["Monitor"]),
     shows: /^(guide|books|actions): lost: deposits/,
-    storage: ({ mintLate }) => ({
-      mintLate: (owner, { backfill, ...input }) =>
-        mintLate(owner, {
+    storage: ({ commitLate }) => ({
+      commitLate: (owner, { backfill, ...input }) =>
+        commitLate(owner, {
           ...input,
           ...(backfill && { backfill: { ...backfill, emissions: backfill.emissions.slice(1) } }),
         }),

@@ -69,5 +69,8 @@ export const operate = Effect.fnUntraced(function* (simulation: Simulation, driv
   yield* correctMistakes(driver)
   const sinks = random.shuffle(ROUTE.sinks).slice(random.between(0, 2))
   yield* startRepair(driver, { from: random.between(0, simulation.committed - 1), sinks })
-  return { ...round, trigger: { point: `mintLate:${random.pick(["before", "after"])}`, passing: random.between(1, 3) } }
+  return {
+    ...round,
+    trigger: { point: `commitLate:${random.pick(["before", "after"])}`, passing: random.between(1, 3) },
+  }
 })

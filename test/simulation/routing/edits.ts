@@ -114,7 +114,7 @@ export const editRouting = Effect.fnUntraced(function* (simulation: Simulation, 
 })
 
 /** The steps from the end of a silence to the stored outcome of the alerts that it held. */
-export const UNSILENCING = ["change", "mintLate", "settle", "deliver"].flatMap((step) => [
+export const UNSILENCING = ["change", "commitLate", "settle", "deliver"].flatMap((step) => [
   `${step}:before`,
   `${step}:after`,
 ])

@@ -19,10 +19,10 @@ export const ROUTING_MUTANTS: ReadonlyArray<Mutant> = [
     name: "a silenced match is sent",
     ...ROUTED,
     shows: /^(pager|chat): got the (match|digest) .* which was not for it/,
-    storage: ({ mint }) => ({
-      mint: (owner, input) => {
+    storage: ({ commitBatch }) => ({
+      commitBatch: (owner, input) => {
         const matches = input.matches.map(({ silenced = [], ...it }) => ({ ...it, sinks: [...it.sinks, ...silenced] }))
-        return mint(owner, { ...input, matches })
+        return commitBatch(owner, { ...input, matches })
       },
     }),
   },
@@ -36,11 +36,11 @@ export const ROUTING_MUTANTS: ReadonlyArray<Mutant> = [
     name: "an alert that is sent when its silence ends is not resolved",
     ...ROUTED,
     shows: /^pager: PagerDuty has an incident that should not be open/,
-    storage: ({ mintLate }) => ({
-      mintLate: (owner, { alerts, ...input }) => {
-        if (alerts?.states === undefined) return mintLate(owner, input)
+    storage: ({ commitLate }) => ({
+      commitLate: (owner, { alerts, ...input }) => {
+        if (alerts?.states === undefined) return commitLate(owner, input)
         const put = alerts.states.put.map((it) => ({ ...it, firing: it.firing && { ...it.firing, sinks: [] } }))
-        return mintLate(owner, { ...input, alerts: { ...alerts, states: { ...alerts.states, put } } })
+        return commitLate(owner, { ...input, alerts: { ...alerts, states: { ...alerts.states, put } } })
       },
     }),
   },

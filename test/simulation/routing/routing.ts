@@ -82,20 +82,23 @@ export class Routing {
   }
 
   watchStorage(storage: Storage["Service"], life: Life): Storage["Service"] {
-    const mint: typeof storage.mint = Effect.fnUntraced({ self: this }, function* (this: Routing, owner, input) {
-      const to = this.now()
-      const after = (yield* storage.pipeline(NETWORK))!.committed!
-      this.#note(input.matches)
-      // The write of a runtime that is killed may have been committed.
-      return yield* Effect.onExit(storage.mint(owner, input), (exit) =>
-        Exit.hasFails(exit) ? Effect.void : Effect.sync(() => this.#noteStored(life, after, input.upTo.primary, to)),
-      )
-    })
+    const commitBatch: typeof storage.commitBatch = Effect.fnUntraced(
+      { self: this },
+      function* (this: Routing, owner, input) {
+        const to = this.now()
+        const after = (yield* storage.pipeline(NETWORK))!.committed!
+        this.#note(input.matches)
+        // The write of a runtime that is killed may have been committed.
+        return yield* Effect.onExit(storage.commitBatch(owner, input), (exit) =>
+          Exit.hasFails(exit) ? Effect.void : Effect.sync(() => this.#noteStored(life, after, input.upTo.primary, to)),
+        )
+      },
+    )
     return {
       ...storage,
-      mint,
-      mintLate: (owner, input) =>
-        Effect.suspend(() => (this.#note(input.alerts?.matches ?? []), storage.mintLate(owner, input))),
+      commitBatch,
+      commitLate: (owner, input) =>
+        Effect.suspend(() => (this.#note(input.alerts?.matches ?? []), storage.commitLate(owner, input))),
       rewind: (owner, depth) =>
         Effect.tap(storage.rewind(owner, depth), () => Effect.sync(() => this.#emitted.delete(life))),
     }

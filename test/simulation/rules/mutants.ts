@@ -14,7 +14,7 @@ const alteredStates =
 export const RULE_MUTANTS: ReadonlyArray<Mutant> = [
   {
     name: "a restart forgets the previous sample",
-    ...killedAt("putAnswers:after", "putAnswers:before", "mint:after"),
+    ...killedAt("putAnswers:after", "putAnswers:before", "commitBatch:after"),
     shows: /^(fell|low): lost/,
     storage: () => ({ answersBefore: () => Effect.succeed([]) }),
   },
@@ -29,20 +29,20 @@ export const RULE_MUTANTS: ReadonlyArray<Mutant> = [
   },
   {
     name: "equal transfers in one transaction count once",
-    ...killedAt("change:after", "mintLate:after"),
+    ...killedAt("change:after", "commitLate:after"),
     shows: /^coin-deposits: lost/,
-    storage: ({ mint }) => ({
-      mint: (owner, input) => {
+    storage: ({ commitBatch }) => ({
+      commitBatch: (owner, input) => {
         const equal = Map.groupBy(input.matches, ({ id, monitor, payload }) =>
           monitor === "coin-deposits" ? JSON.stringify({ ...JSON.parse(payload).event, path: null }) : id,
         )
-        return mint(owner, { ...input, matches: Array.from(equal.values(), ([first]) => first!) })
+        return commitBatch(owner, { ...input, matches: Array.from(equal.values(), ([first]) => first!) })
       },
     }),
   },
   {
     name: "an edge fires again while it is firing",
-    ...killedAt("mint:after"),
+    ...killedAt("commitBatch:after"),
     shows: /^(low|each-low|edited): not expected: .* firing/,
     storage: alteredStates((state) => (state.since === null ? { ...state, firing: null } : state)),
   },
@@ -59,7 +59,7 @@ export const RULE_MUTANTS: ReadonlyArray<Mutant> = [
   },
   {
     name: "an absence is due when its window has only just ended",
-    ...killedAt("mint:before"),
+    ...killedAt("commitBatch:before"),
     shows: /^(silent|each-silent): not expected: .* absence/,
     storage: ({ waitingKeys }) => ({
       waitingKeys: (...args) =>
@@ -68,16 +68,16 @@ export const RULE_MUTANTS: ReadonlyArray<Mutant> = [
   },
   {
     name: "a sum matches when it equals its limit",
-    ...killedAt("mint:after", "mint:before"),
+    ...killedAt("commitBatch:after", "commitBatch:before"),
     shows: /^volume: not expected: .* sum 900 /,
-    storage: ({ mint }) => ({
-      mint: (owner, input) => {
+    storage: ({ commitBatch }) => ({
+      commitBatch: (owner, input) => {
         const matches = input.matches.map((match) =>
           match.gate?.gate.type === "sum"
             ? { ...match, gate: { ...match.gate, gate: { ...match.gate.gate, above: "899" } } }
             : match,
         )
-        return mint(owner, { ...input, matches })
+        return commitBatch(owner, { ...input, matches })
       },
     }),
   },
@@ -107,17 +107,17 @@ export const RULE_MUTANTS: ReadonlyArray<Mutant> = [
     needsRules: true,
     script: editsOnly("deposits", 20),
     shows: /^(coin-deposits|token-deposits|sweeps|strangers): lost/,
-    storage: ({ listMarks, closeListMarks, mint }) => ({
+    storage: ({ listMarks, closeListMarks, commitBatch }) => ({
       listMarks: (...args) => Effect.map(listMarks(...args), (all) => all.map((mark) => ({ ...mark, isOpen: false }))),
       // Otherwise each seed would wait for the stored marks to close, until its time is up.
-      mint: (owner, input) => Effect.tap(mint(owner, input), () => closeListMarks(owner, 0, 10_000)),
+      commitBatch: (owner, input) => Effect.tap(commitBatch(owner, input), () => closeListMarks(owner, 0, 10_000)),
     }),
   },
   {
     name: "the past of a value is not read",
     ...killedAt("lowerListMarks:before", "lowerListMarks:after"),
     shows: /^(coin-deposits|token-deposits|sweeps): lost/,
-    storage: ({ mintLate }) => ({ mintLate: (owner, input) => mintLate(owner, { ...input, matches: [] }) }),
+    storage: ({ commitLate }) => ({ commitLate: (owner, input) => commitLate(owner, { ...input, matches: [] }) }),
   },
   {
     name: "a removed value still counts",
@@ -130,7 +130,7 @@ export const RULE_MUTANTS: ReadonlyArray<Mutant> = [
   },
   {
     name: "an alert forgets how many reminders it had",
-    ...killedAt("mint:after"),
+    ...killedAt("commitBatch:after"),
     needsMoreRules: true,
     shows: /^still-(large|silent): lost: .* reminder 2/,
     storage: ({ remindedKeys }) => ({
@@ -145,32 +145,32 @@ export const RULE_MUTANTS: ReadonlyArray<Mutant> = [
   },
   {
     name: "a restart forgets what waits for another network",
-    ...killedAt("mint:after", "mintLate:before", "mint:after"),
+    ...killedAt("commitBatch:after", "commitLate:before", "commitBatch:after"),
     needsMoreRules: true,
     shows: /^(bridged|still-unbacked|fell-elsewhere): lost/,
-    storage: ({ mint }) => ({
-      mint: (owner, input) =>
-        mint(owner, { ...input, records: input.records?.filter(({ key }) => key !== DEFERRED) ?? [] }),
+    storage: ({ commitBatch }) => ({
+      commitBatch: (owner, input) =>
+        commitBatch(owner, { ...input, records: input.records?.filter(({ key }) => key !== DEFERRED) ?? [] }),
     }),
   },
   {
     name: "a function runs again for a block that has its value",
-    ...killedAt("mint:after"),
+    ...killedAt("commitBatch:after"),
     needsFunctions: true,
     shows: /^quoted.* has two values/,
     storage: () => ({ answers: () => Effect.succeed([]) }),
   },
   {
     name: "hits with the same value of distinct count separately",
-    ...killedAt("mint:after"),
+    ...killedAt("commitBatch:after"),
     needsMoreRules: true,
     shows: /^many-senders: not expected/,
-    storage: ({ mint }) => ({
-      mint: (owner, input) => {
+    storage: ({ commitBatch }) => ({
+      commitBatch: (owner, input) => {
         const matches = input.matches.map((match) =>
           match.gate?.value === undefined ? match : { ...match, gate: { ...match.gate, value: match.id } },
         )
-        return mint(owner, { ...input, matches })
+        return commitBatch(owner, { ...input, matches })
       },
     }),
   },

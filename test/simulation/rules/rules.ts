@@ -124,18 +124,18 @@ export class Rules {
   watchStorage(storage: Storage["Service"], life: Life): Storage["Service"] {
     return {
       ...storage,
-      mint: (owner, input) =>
+      commitBatch: (owner, input) =>
         this.committing.await.pipe(
           // In case the change waits for this commit.
           Effect.timeoutOption("20 seconds"),
           Effect.andThen(life.proceeds),
-          Effect.flatMap(() => (this.#noteReminders(input), storage.mint(owner, input))),
+          Effect.flatMap(() => (this.#noteReminders(input), storage.commitBatch(owner, input))),
           Effect.tap(() => Effect.sync(() => this.#positions?.push(input.upTo))),
         ),
-      mintLate: (owner, input) =>
+      commitLate: (owner, input) =>
         Effect.suspend(() => {
           this.#noteReminders({ anchors: input.anchors, matches: input.alerts?.matches ?? [] })
-          return storage.mintLate(owner, input)
+          return storage.commitLate(owner, input)
         }),
       change: (changes) =>
         Effect.suspend(() => {

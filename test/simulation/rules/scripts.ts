@@ -11,8 +11,8 @@ import { edit, EDIT_KINDS, type EditKind } from "./edits.ts"
 const CAUSES: Readonly<Record<string, EditKind | "reorg" | "time">> = {
   change: "deposits",
   putAnswers: "own",
-  mint: "vaults",
-  mintLate: "since",
+  commitBatch: "vaults",
+  commitLate: "since",
   closeListMarks: "deposits",
   lowerListMarks: "since",
   startSeries: "monitor",

@@ -25,7 +25,10 @@ const MOST_OPEN = 24
 
 /** Where a runner can be killed: before and after each transaction of actions and of the chain's events, and in calls. */
 const points: ReadonlyArray<string> = [
-  ...["mint", "invalidate", "rewind", ...transactionSteps].flatMap((step) => [`${step}:before`, `${step}:after`]),
+  ...["commitBatch", "invalidate", "rewind", ...transactionSteps].flatMap((step) => [
+    `${step}:before`,
+    `${step}:after`,
+  ]),
   ...callSteps,
 ]
 

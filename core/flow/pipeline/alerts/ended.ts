@@ -15,7 +15,7 @@ const capacityFor = Effect.fnUntraced(function* (firing: ReadonlyArray<KeyState>
   const { network, storage } = yield* OwnedNetwork
   let capacity = COMMIT_SIZE
   for (const sink of new Set(firing.flatMap((state) => state.firing!.sinks))) {
-    const { rows } = yield* storage.countOwed(network, sink, { afterSeq: 0, limit: PACED_BACKLOG })
+    const { rows } = yield* storage.countUndelivered(network, sink, { afterSeq: 0, limit: PACED_BACKLOG })
     capacity = Math.min(capacity, PACED_BACKLOG - rows)
   }
   return capacity
@@ -55,7 +55,7 @@ export const resolveWithoutPipeline = Effect.fnUntraced(function* (monitors: Net
   const waiting = new Set((yield* storage.oldestUnconfirmed(network)).map(({ recipient }) => recipient))
   const mustWait = (sink: string) => waiting.has(sink) || hasWait(monitors, sink)
   yield* resolveEndedSeries(new Fold(network, monitors, yield* Clock.Clock), (input) =>
-    Effect.flatMap(storage.mintLate(owner, { ...input, mustWait }), ({ published, feedPosition }) =>
+    Effect.flatMap(storage.commitLate(owner, { ...input, mustWait }), ({ published, feedPosition }) =>
       published > 0 ? onPublished(feedPosition) : Effect.void,
     ),
   )

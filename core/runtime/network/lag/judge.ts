@@ -53,7 +53,7 @@ export class LagJudge {
     else if (this.#excusedAt === now) this.#pace.excuseOutage(now)
     this.#judgedAt = now
     // The verdict on the previous run stands until this one has reported.
-    if (reports.owesFirstReport) return (this.#verdict ??= this.#ofSilence(reports, now))
+    if (reports.awaitsFirstReport) return (this.#verdict ??= this.#ofSilence(reports, now))
     const found = [
       this.#ofSilence(reports, now),
       this.#ofHead(reports, now),
@@ -68,10 +68,10 @@ export class LagJudge {
   }
 
   #ofSilence(
-    { poll, inferredPolling, heardAt, hasUnread, owesFirstReport }: SourceReports,
+    { poll, inferredPolling, heardAt, hasUnread, awaitsFirstReport }: SourceReports,
     now: number,
   ): Lateness | null {
-    const intervalMs = owesFirstReport ? SILENCE_MS : (poll ?? inferredPolling).intervalMs
+    const intervalMs = awaitsFirstReport ? SILENCE_MS : (poll ?? inferredPolling).intervalMs
     // A long read is silent too. Its pace is judged instead.
     if (intervalMs == null || hasUnread) return null
     if (now - Math.max(heardAt, this.#excusedAt) < SILENCE_MS + 2 * intervalMs) return null

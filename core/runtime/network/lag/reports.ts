@@ -34,7 +34,7 @@ export class SourceReports {
    * Whether the run's first report is still due. It never is for a source without `head`, which may have nothing to
    * report until something happens.
    */
-  owesFirstReport: boolean
+  awaitsFirstReport: boolean
   /** When the source's `head` and `blockAt` were last asked beside the run. */
   askedAt = Number.NEGATIVE_INFINITY
   timesAskedAt = Number.NEGATIVE_INFINITY
@@ -53,7 +53,7 @@ export class SourceReports {
   readonly #times: Array<TimedBlock> = []
 
   constructor(resume: Cursor, now: number, hasHead: boolean) {
-    this.owesFirstReport = hasHead
+    this.awaitsFirstReport = hasHead
     this.#emitted = this.#resumed = lastWhole(resume)
     this.heardAt = now
   }
@@ -85,7 +85,7 @@ export class SourceReports {
     this.#moveHead(head, now)
     this.heardAt = this.reportedAt = now
     this.isAnswered = true
-    this.owesFirstReport = false
+    this.awaitsFirstReport = false
   }
 
   #moveHead(head: number, now: number): void {
@@ -108,7 +108,7 @@ export class SourceReports {
 
   onBatch({ upTo, times, pending }: SourceBatch, now: number): void {
     this.heardAt = now
-    this.owesFirstReport = false
+    this.awaitsFirstReport = false
     this.inferredPolling.emitted()
     this.#emitted = lastWhole(upTo)
     this.preparedAt = this.#emitted === this.#resumed && (pending?.size ?? 0) > 0 ? now : null

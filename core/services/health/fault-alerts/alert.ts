@@ -1,6 +1,6 @@
 import { Schema } from "effect"
 import { Severity } from "../../../model/message.ts"
-import type { OwedNotice } from "../../../model/notice.ts"
+import type { PendingNotice } from "../../../model/notice.ts"
 import { FaultRef } from "./root-faults.ts"
 
 /** What people are told, as of the time at which the alert began. */
@@ -42,7 +42,7 @@ export const FaultAlert = Schema.Struct({
 })
 export type FaultAlert = typeof FaultAlert.Type
 
-export const alertOfNotice = ({ id, sink, time, notice, recipients }: OwedNotice): FaultAlert => ({
+export const alertOfNotice = ({ id, sink, time, notice, recipients }: PendingNotice): FaultAlert => ({
   id,
   sink,
   group: id,

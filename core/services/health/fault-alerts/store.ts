@@ -7,7 +7,7 @@
  */
 import { randomBytes } from "node:crypto"
 import { Effect, Option, Schema } from "effect"
-import { OwedNotice } from "../../../model/notice.ts"
+import { PendingNotice } from "../../../model/notice.ts"
 import { isGone, makeHolder } from "../../../storage/holder.ts"
 import type { FaultRow } from "../../../storage/operations/fault-alerts.ts"
 import { Storage } from "../../../storage/storage.ts"
@@ -28,7 +28,7 @@ const Process = Schema.Struct({
 type Process = typeof Process.Type
 
 const readProcess = Schema.decodeUnknownOption(Schema.fromJsonString(Process))
-const readRow = Schema.decodeUnknownOption(Schema.fromJsonString(Schema.Union([FaultAlert, OwedNotice])))
+const readRow = Schema.decodeUnknownOption(Schema.fromJsonString(Schema.Union([FaultAlert, PendingNotice])))
 const readAlert = (state: string) =>
   Option.map(readRow(state), (read) => ("notice" in read ? alertOfNotice(read) : read))
 

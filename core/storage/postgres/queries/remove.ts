@@ -85,7 +85,7 @@ const cancelOrDiscard = async (
   }
 }
 
-const owedSinks = async (em: EntityManager, network: string): Promise<ReadonlyArray<string>> => {
+const sinksWithBacklog = async (em: EntityManager, network: string): Promise<ReadonlyArray<string>> => {
   const sinks: Array<string> = []
   while (true) {
     const [next] = await select(
@@ -120,7 +120,7 @@ const releaseRows = async (
           [by.monitor],
         ]
   for (const network of networks) {
-    for (const sink of "sink" in by ? [by.sink] : await owedSinks(em, network)) {
+    for (const sink of "sink" in by ? [by.sink] : await sinksWithBacklog(em, network)) {
       const values = [network, sink, ...("sink" in by ? [] : own)]
       await cancelOrDiscard(em, "seq", `d.network = ? AND d.sink = ? AND d.settled_at IS NULL${monitor}`, values, now)
     }

@@ -86,7 +86,7 @@ const withHooks = (
       Storage.of({
         ...real,
         change: (changes) => Effect.andThen(beforeChange, real.change(changes)),
-        mint: (owner, input) => Effect.andThen(beforeCommit, real.mint(owner, input)),
+        commitBatch: (owner, input) => Effect.andThen(beforeCommit, real.commitBatch(owner, input)),
       }),
     ),
   ).pipe(Layer.provide(storage))

@@ -131,10 +131,10 @@ describeEachDatabase("many failed deliveries on %s", (database) => {
       const actions = new Map([["transfers", ["credit"]]])
       for (let block = 1; block <= FAILED_MATCHES / 1_000; block++) {
         const matches = Array.from({ length: 1_000 }, (_, i) => match(at(block, i), { sinks: ["actions"] }))
-        yield* storage.mint(owner, batch(matches, { actions }))
+        yield* storage.commitBatch(owner, batch(matches, { actions }))
         yield* TestClock.adjust(1)
       }
-      yield* storage.mint(owner, batch([], { upTo: at(1_000), checkpoint: at(1_000) }))
+      yield* storage.commitBatch(owner, batch([], { upTo: at(1_000), checkpoint: at(1_000) }))
       yield* sql("update blockwatcher_action_deliveries set state = 'failed', settled_at = created_at")
       if (database === "PostgreSQL") yield* sql("analyze")
       yield* TestClock.setTime(2 * WEEK_MS)

@@ -15,7 +15,7 @@ const start = Effect.fnUntraced(function* (gate: object) {
     yield* time.run(resources().putSink({ id, module, config, confirmations: CONFIRMATIONS }))
   yield* resources().putMonitor(twoLevels("low", gate))
   const isSent = Effect.gen(function* () {
-    return (yield* storage.oldestUnconfirmed("net")).length + (yield* storage.owedSinks("net")).length === 0
+    return (yield* storage.oldestUnconfirmed("net")).length + (yield* storage.sinksWithBacklog("net")).length === 0
   }).pipe(Effect.orDie)
   return {
     ...onCall,

@@ -41,7 +41,7 @@ const setUp = Effect.fnUntraced(function* (waits: { network: number; sink: numbe
     waits,
     commit: Effect.fnUntraced(function* (...blocks: ReadonlyArray<number>) {
       const matches = blocks.map((block) => match(at(block)))
-      const { rows } = yield* storage.mint(owner, batch(matches, { mustWait: confirmer.mustWait }))
+      const { rows } = yield* storage.commitBatch(owner, batch(matches, { mustWait: confirmer.mustWait }))
       sent.push(...rows.map(({ cursor }) => cursor.primary))
       committed = endOf(blocks.at(-1)!)
     }),

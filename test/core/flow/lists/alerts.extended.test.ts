@@ -99,10 +99,10 @@ describe("the alerts of a monitor with a list", () => {
       })
       const [firstFired, secondFired] = [new Gate("closed"), new Gate("closed")]
       const stops = [firstFired, secondFired]
-      const { mint } = storage
-      const held: typeof mint = (owner, input) =>
-        Effect.tap(mint(owner, input), () => (input.matches.length > 0 && stops.shift()?.pass) || Effect.void)
-      Object.assign(storage, { mint: held })
+      const { commitBatch } = storage
+      const held: typeof commitBatch = (owner, input) =>
+        Effect.tap(commitBatch(owner, input), () => (input.matches.length > 0 && stops.shift()?.pass) || Effect.void)
+      Object.assign(storage, { commitBatch: held })
       const { changeList, caughtUp } = yield* start()
       yield* firstFired.reached
       yield* changeList("deposits", { remove: addresses(1) })

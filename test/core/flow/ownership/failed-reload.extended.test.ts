@@ -35,9 +35,9 @@ describe.concurrent("after a failed try to apply the changes of another process,
       yield* editor.resources.putNetwork({ id: "test", module: "scripted", config: {} })
       yield* editor.resources.putMonitor(allTransfers(["a"]))
       const outage = new Outage()
-      const owner = yield* startProcess(path, { plugins, resources: { sinks: [mine] } }, ({ oldestOwed }) => ({
-        oldestOwed: (network, sink) =>
-          sink === "b" ? outage.before(oldestOwed(network, sink)) : oldestOwed(network, sink),
+      const owner = yield* startProcess(path, { plugins, resources: { sinks: [mine] } }, ({ oldestUndelivered }) => ({
+        oldestUndelivered: (network, sink) =>
+          sink === "b" ? outage.before(oldestUndelivered(network, sink)) : oldestUndelivered(network, sink),
       }))
       yield* waitForNetwork(owner.runtime, "it waits", ({ error }) => error?.includes("waits for sink a") === true)
 

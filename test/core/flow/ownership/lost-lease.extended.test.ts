@@ -59,7 +59,7 @@ describe("an owner whose lease ran out", () => {
       yield* renewing.reached
       yield* turns(50)
       assert.deepStrictEqual(sent.values, [1])
-      assert.strictEqual((yield* storage.debts({ sink: "mine" })).owed, 2)
+      assert.strictEqual((yield* storage.countBacklog({ sink: "mine" })).undelivered, 2)
       yield* renewing.open
       yield* waitForCheckpoint(runtime, "test", 2)
       assert.deepStrictEqual(sent.values, [1, 2, 3])

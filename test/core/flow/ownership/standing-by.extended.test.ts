@@ -262,7 +262,7 @@ describe("an owner", () => {
       yield* waitForCheckpoint(runtime, "test", 1)
       feed.append([transfer(2)])
       yield* waitForCheckpoint(runtime, "test", 2)
-      assert.deepStrictEqual(yield* storage.owedSinks("test"), [])
+      assert.deepStrictEqual(yield* storage.sinksWithBacklog("test"), [])
       assert.deepInclude(yield* networkNow(runtime, "test"), { state: "RUNNING", error: null })
       const groups = yield* Context.get(runtime, DeadLetters).groups()
       assert.deepStrictEqual(

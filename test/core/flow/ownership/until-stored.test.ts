@@ -55,7 +55,7 @@ describe("the storage of an owned network", () => {
         database: "sqlite",
         databaseId: 1,
         generation: 7,
-        owedSinks: (network) => answer([network]),
+        sinksWithBacklog: (network) => answer([network]),
         outbox: {
           sink: "actions",
           actions: new Map(),
@@ -66,7 +66,7 @@ describe("the storage of an owned network", () => {
       })
       const storage = retryingStorage(yield* Effect.provide(Storage, plain), new NetworkStatus())
       const calls = [
-        storage.owedSinks("main"),
+        storage.sinksWithBacklog("main"),
         storage.outbox!.deliverBacklog({ network: "main", epoch: 1 }, 3, { mustWait: () => false }),
       ] as const
       const fiber = yield* Effect.forkChild(Effect.all(calls, { concurrency: 2 }))

@@ -129,7 +129,9 @@ describe("a change under way", () => {
       const old = recorder("old")
       const present = recorder("new")
       const { runtime, storage } = yield* startOver(
-        ({ mint }) => ({ mint: (owner, input) => Effect.andThen(committing.pass, mint(owner, input)) }),
+        ({ commitBatch }) => ({
+          commitBatch: (owner, input) => Effect.andThen(committing.pass, commitBatch(owner, input)),
+        }),
         { plugins: [scriptedSource(feed)], resources: definitions([old.sink, present.sink]) },
       )
       const { putMonitor, deleteSink } = resourcesOf(runtime)
@@ -142,7 +144,7 @@ describe("a change under way", () => {
       yield* waitForCheckpoint(runtime, "test", 1)
       assert.deepStrictEqual(old.values, [])
       assert.deepStrictEqual(present.values, [1])
-      assert.deepStrictEqual(yield* storage.owedSinks("test"), [])
+      assert.deepStrictEqual(yield* storage.sinksWithBacklog("test"), [])
     }),
   )
 

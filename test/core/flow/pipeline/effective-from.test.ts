@@ -15,7 +15,9 @@ const switchedOffInItsFirstCommit = Effect.gen(function* () {
   const committing = new Gate("open")
   const { values, sink } = recorder("mine")
   const { runtime, storage } = yield* startOver(
-    ({ mint }) => ({ mint: (owner, input) => Effect.andThen(committing.pass, mint(owner, input)) }),
+    ({ commitBatch }) => ({
+      commitBatch: (owner, input) => Effect.andThen(committing.pass, commitBatch(owner, input)),
+    }),
     { plugins: [scriptedSource(feed)], resources: definitions([sink], { range: 1 }) },
   )
   const { putMonitor, monitors } = resourcesOf(runtime)
@@ -37,7 +39,9 @@ describe("effectiveFrom", () => {
       const committing = new Gate("open")
       const { values, sink } = recorder("mine")
       const { runtime } = yield* startOver(
-        ({ mint }) => ({ mint: (owner, input) => Effect.andThen(committing.pass, mint(owner, input)) }),
+        ({ commitBatch }) => ({
+          commitBatch: (owner, input) => Effect.andThen(committing.pass, commitBatch(owner, input)),
+        }),
         { plugins: [scriptedSource(feed)], resources: definitions([sink], { range: 1 }) },
       )
       const { putMonitor, monitors } = resourcesOf(runtime)

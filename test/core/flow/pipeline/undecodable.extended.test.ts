@@ -187,14 +187,15 @@ describe("an event that does not decode", () => {
       Effect.gen(function* () {
         const values = [0.5, ...Array.from({ length: 1_200 }, (_, i) => i + 1)]
         const { launch, start } = yield* setUp([values], [{ ...ALL, gate, sinks: [] }])
-        const writes: Array<"mint" | "putSkipped"> = []
+        const writes: Array<"commitBatch" | "putSkipped"> = []
         const { runtime } = yield* launch({ kind: "double", throwsOn: [0.5] }, (storage) => ({
           // The second part fails, so the network resumes inside the position.
-          mint: (owner, input) => (writes.push("mint") === 3 ? Effect.die("crash") : storage.mint(owner, input)),
+          commitBatch: (owner, input) =>
+            writes.push("commitBatch") === 3 ? Effect.die("crash") : storage.commitBatch(owner, input),
           putSkipped: (owner, monitors) => (writes.push("putSkipped"), storage.putSkipped(owner, monitors)),
         }))
         yield* waitForEnd(runtime, 1)
-        assert.deepStrictEqual(writes.slice(0, 3), ["putSkipped", "mint", "mint"])
+        assert.deepStrictEqual(writes.slice(0, 3), ["putSkipped", "commitBatch", "commitBatch"])
         const mended = yield* start({ kind: "double" })
         assert.deepInclude(yield* mended.rechecked, { found: 1, unchecked: [] })
       }),
@@ -221,8 +222,8 @@ describe("an event that does not decode", () => {
       const positions = [[1], [2], [2.5], [], [], []]
       const { ledger, launch, start } = yield* setUp(positions)
       const owners: Array<Owner> = []
-      const { runtime, storage } = yield* launch({}, ({ mint }) => ({
-        mint: (owner, input) => (owners.push(owner), mint(owner, input)),
+      const { runtime, storage } = yield* launch({}, ({ commitBatch }) => ({
+        commitBatch: (owner, input) => (owners.push(owner), commitBatch(owner, input)),
       }))
       yield* waitForEnd(runtime, positions.length)
       yield* Effect.repeat(storage.prune(owners[0]!, EVERYTHING), { while: (more) => more })
@@ -238,8 +239,8 @@ describe("an event that does not decode", () => {
       const positions = [[1], [2.5], [3], [], [], []]
       const { ledger, launch, start } = yield* setUp(positions)
       const owners: Array<Owner> = []
-      const { runtime, storage } = yield* launch({}, ({ mint }) => ({
-        mint: (owner, input) => (owners.push(owner), mint(owner, input)),
+      const { runtime, storage } = yield* launch({}, ({ commitBatch }) => ({
+        commitBatch: (owner, input) => (owners.push(owner), commitBatch(owner, input)),
       }))
       yield* waitForEnd(runtime, positions.length)
       yield* Effect.repeat(storage.prune(owners[0]!, EVERYTHING), { while: (more) => more })
@@ -329,9 +330,9 @@ describe("an event that does not decode", () => {
       const { launch, start } = yield* setUp(positions)
       yield* start({ resumable: false })
       positions.push([2.5, 3])
-      const { runtime } = yield* launch({ resumable: false }, ({ mint }) => ({
-        mint: (owner, input) => {
-          if (positions.length > 2) return mint(owner, input)
+      const { runtime } = yield* launch({ resumable: false }, ({ commitBatch }) => ({
+        commitBatch: (owner, input) => {
+          if (positions.length > 2) return commitBatch(owner, input)
           // The source has gone on when the network restarts.
           positions.splice(1, 1, [], [4])
           return Effect.die("crash")

@@ -22,7 +22,7 @@ const start = Effect.fnUntraced(function* (...monitors: ReadonlyArray<{ readonly
   const alerting = yield* startOnCall()
   const { resources, pager, chat, pass, time, storage } = alerting
   for (const monitor of monitors) yield* resources().putMonitor(monitor)
-  const isDelivered = Effect.orDie(Effect.map(storage.owedSinks("net"), ({ length }) => length === 0))
+  const isDelivered = Effect.orDie(Effect.map(storage.sinksWithBacklog("net"), ({ length }) => length === 0))
   /** Gives the end of a silence, and the job that sends lists, time to act. */
   const settle = Effect.gen(function* () {
     for (let round = 0; round < 3; round++) {

@@ -18,9 +18,9 @@ describe("a change of a sink", () => {
       const a = receiver("a", { before: (what) => (what === "+1" ? delivering.pass : Effect.never) })
       let committed = 0
       const { runtime } = yield* startOver(
-        ({ mint, settle }) => ({
-          mint: (owner, input) =>
-            Effect.tap(mint(owner, input), () => Effect.sync(() => (committed += input.matches.length))),
+        ({ commitBatch, settle }) => ({
+          commitBatch: (owner, input) =>
+            Effect.tap(commitBatch(owner, input), () => Effect.sync(() => (committed += input.matches.length))),
           settle: (owner, input) =>
             input.offered.length === 0 ? settle(owner, input) : Effect.andThen(settle(owner, input), offering.pass),
         }),

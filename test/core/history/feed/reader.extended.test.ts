@@ -75,7 +75,7 @@ class Writer implements Written {
         sinks: [],
       }))
       const upTo = { primary: before + names.length, secondary: 1 }
-      const committed = yield* store.mint(owner, {
+      const committed = yield* store.commitBatch(owner, {
         upTo,
         checkpoint: upTo,
         anchors: [],

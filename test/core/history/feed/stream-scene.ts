@@ -43,8 +43,9 @@ export const startScene = Effect.fnUntraced(function* (options: SceneOptions) {
   const notingOwner = Layer.effect(
     Storage,
     Effect.map(Storage, (storage) => {
-      const mint: typeof storage.mint = (writer, ...rest) => storage.mint((owner = writer), ...rest)
-      return { ...storage, mint }
+      const commitBatch: typeof storage.commitBatch = (writer, ...rest) =>
+        storage.commitBatch((owner = writer), ...rest)
+      return { ...storage, commitBatch }
     }),
   )
 

@@ -33,7 +33,7 @@ const die = Effect.fnUntraced(function* (network: string, count: number, size = 
   const store = yield* Storage
   const owner = yield* store.claim(network, lease())
   yield* store.begin(owner, { primary: 0, secondary: 0 })
-  const { rows } = yield* store.mint(owner, {
+  const { rows } = yield* store.commitBatch(owner, {
     upTo: { primary: count, secondary: 1 },
     checkpoint: null,
     anchors: [],

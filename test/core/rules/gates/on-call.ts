@@ -50,7 +50,7 @@ export const startOnCall = Effect.fnUntraced(function* (feedRetention = 1000) {
   let life = yield* run
   const isDelivered = Effect.gen(function* () {
     const isRead = checkpointOf(yield* networkNow(life.runtime, "net")) === chain.head
-    return isRead && (yield* storage.owedSinks("net")).length === 0
+    return isRead && (yield* storage.sinksWithBacklog("net")).length === 0
   }).pipe(Effect.orDie)
   const mine = (...readings: ReadonlyArray<readonly [key: string, value: number]>) => {
     chain.add(

@@ -55,7 +55,7 @@ const start = Effect.gen(function* () {
   const resources = resourcesOf(runtime)
   const isDelivered = Effect.gen(function* () {
     const isRead = checkpointOf(yield* networkNow(runtime, "net")) === chain.head
-    return isRead && (yield* storage.owedSinks("net")).length === 0
+    return isRead && (yield* storage.sinksWithBacklog("net")).length === 0
   })
   const mine = (seconds: number, ...readings: ReadonlyArray<Reading>) => {
     chain.add(seconds, readings)

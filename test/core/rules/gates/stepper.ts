@@ -76,8 +76,8 @@ export const makeStepper = Effect.fnUntraced(function* (network: string, monitor
       owner,
       storage: {
         ...storage,
-        mint: (...input) => unlessDead(storage.mint(...input)),
-        mintLate: (...input) => unlessDead(storage.mintLate(...input)),
+        commitBatch: (...input) => unlessDead(storage.commitBatch(...input)),
+        commitLate: (...input) => unlessDead(storage.commitLate(...input)),
       } as RetryingStorage,
       status: new NetworkStatus(),
       metrics: new NetworkMetrics(network, yield* Effect.context<never>()),

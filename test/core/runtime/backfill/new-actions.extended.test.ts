@@ -29,8 +29,8 @@ const startOn = Effect.fnUntraced(function* (name: string) {
   const [credit, index] = [recording("credit"), recording("index")]
   const options = { monitor: { sinks: ["actions"] }, sinks: [receiver("live").sink], actions: [credit.action] }
   const backfiller = yield* makeBackfiller(database, options)
-  const debts = Effect.suspend(() => backfiller.storage().debts({ network: "net" }))
-  const haveRun = waitFor("all have run", debts, ({ actions }) => actions === 0)
+  const countBacklog = Effect.suspend(() => backfiller.storage().countBacklog({ network: "net" }))
+  const haveRun = waitFor("all have run", countBacklog, ({ actions }) => actions === 0)
   yield* haveRun
   const toActions = (range: BackfillOptions) =>
     Effect.tap(backfiller.backfill({ sinks: ["actions"], ...range }), haveRun)

@@ -127,7 +127,11 @@ describeEachDatabase("a backfill among other work on %s", (name) => {
       backfiller.chain.mine(1, paying)
       yield* backfiller.isCurrent
       yield* backfiller.backfill({ from: 11, sinks: ["actions"] })
-      yield* waitFor("all have run", backfiller.storage().debts({ network: "net" }), ({ actions }) => actions === 0)
+      yield* waitFor(
+        "all have run",
+        backfiller.storage().countBacklog({ network: "net" }),
+        ({ actions }) => actions === 0,
+      )
       assert.sameMembers(credited, numbers(11, 41))
       yield* waitForWords(past, plus(16, 30))
     }),

@@ -11,9 +11,9 @@ const setUp = Effect.fnUntraced(function* (past: Receiver) {
   const sizes: Array<number> = []
   const counting = Storage.useSync((storage): Storage["Service"] => ({
     ...storage,
-    mintLate: (owner, input) => {
+    commitLate: (owner, input) => {
       if (input.backfill?.emissions.length) sizes.push(input.backfill.emissions.length)
-      return storage.mintLate(owner, input)
+      return storage.commitLate(owner, input)
     },
   }))
   const backfiller = yield* makeBackfiller(

@@ -115,10 +115,10 @@ it.live("a cancelled recheck keeps the rows of a block that is still being match
     let hasPruned = false
     const slow = Effect.map(Effect.service(Storage), (storage): Storage["Service"] => ({
       ...storage,
-      mintLate: (owner, input) =>
+      commitLate: (owner, input) =>
         Effect.suspend(() => {
           isWaiting ||= input.matches.length > 0
-          return Effect.andThen(input.matches.length > 0 ? gate.await : Effect.void, storage.mintLate(owner, input))
+          return Effect.andThen(input.matches.length > 0 ? gate.await : Effect.void, storage.commitLate(owner, input))
         }),
       prune: (owner, input) =>
         !isCancelled

@@ -73,7 +73,7 @@ export const makeHarness = Effect.fnUntraced(function* (postgres: PostgresClient
           if (!isStale(owner)) newestEpochs.set(network, owner.epoch)
           return owner
         }),
-      mint: fenced(storage.mint),
+      commitBatch: fenced(storage.commitBatch),
       settle: fenced(storage.settle),
       checkpoint: fenced(storage.checkpoint),
       renew: fenced(storage.renew),

@@ -103,7 +103,7 @@ describe("a source", () => {
         database: "sqlite",
         databaseId: 1,
         generation: 0,
-        mint: () => Effect.succeed({ rows: [], silenced: [], feedPosition: 0, published: 0 }),
+        commitBatch: () => Effect.succeed({ rows: [], silenced: [], feedPosition: 0, published: 0 }),
       })
       const status = new NetworkStatus()
       const built = yield* Layer.build(committing)

@@ -176,7 +176,7 @@ describe("a network that is starting", () => {
     Effect.gen(function* () {
       const feed = new ScriptedFeed()
       feed.append([transfer(1)])
-      const { runtime } = yield* startOver(() => ({ mint: () => Effect.die(new Error("a bug")) }), {
+      const { runtime } = yield* startOver(() => ({ commitBatch: () => Effect.die(new Error("a bug")) }), {
         plugins: [scriptedSource(feed)],
         resources: definitions([listener("a").sink]),
       })

@@ -162,9 +162,9 @@ describe("a fault at any time", () => {
       const without: Array<number> = []
       let committed = 0
       const { runtime } = yield* startOver(
-        ({ mint, anchors }) => ({
-          mint: (owner, input) =>
-            Effect.tap(mint(owner, input), () =>
+        ({ commitBatch, anchors }) => ({
+          commitBatch: (owner, input) =>
+            Effect.tap(commitBatch(owner, input), () =>
               Effect.forEach(new Set(input.matches.map(({ cursor }) => cursor.primary)), (primary) =>
                 Effect.map(anchors(owner.network, primary, 1), ([newest]) => {
                   committed++

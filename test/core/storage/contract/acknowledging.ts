@@ -35,7 +35,7 @@ const makeCriticalMatches = Effect.gen(function* () {
         const payload = encodePayload({ ...own, network: "net", event: { by: name }, ...ofGate })
         return match(at(n), { ...own, time: n, sinks: [], payload })
       })
-      return storage.mint(owner, batch(matches, { checkpoint: endOf(primaries.at(-1)!) }))
+      return storage.commitBatch(owner, batch(matches, { checkpoint: endOf(primaries.at(-1)!) }))
     },
     prune: Effect.gen(function* () {
       while (

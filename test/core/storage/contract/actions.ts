@@ -48,7 +48,7 @@ const endAll = Effect.fnUntraced(function* (action: string, state: string) {
 
 const commitAt = Effect.fnUntraced(function* (owner: Owner, ...primaries: ReadonlyArray<number>) {
   const storage = yield* Storage
-  return yield* storage.mint(
+  return yield* storage.commitBatch(
     owner,
     batch(
       primaries.map((n) => match(at(n), { sinks })),
@@ -70,7 +70,7 @@ export const actions = (test: Test): void => {
           ["log", true],
         ],
       )
-      assert.deepStrictEqual(yield* storage.owedSinks("net"), ["log"])
+      assert.deepStrictEqual(yield* storage.sinksWithBacklog("net"), ["log"])
       assert.deepStrictEqual(yield* storage.openSlots("net"), [
         { cursor: at(1), rows: 1 },
         { cursor: at(2), rows: 1 },
@@ -115,27 +115,27 @@ export const actions = (test: Test): void => {
       // What stands is neither written nor told again; what nobody is subscribed to is told to nobody.
       yield* commitAt(owner, 2)
       const others = [match(at(3), { sinks, monitor: "burns" }), match(at(4), { sinks: ["actions"], monitor: "mints" })]
-      yield* storage.mint(owner, batch([...others, match(at(5))], terms))
+      yield* storage.commitBatch(owner, batch([...others, match(at(5))], terms))
       assert.deepStrictEqual((yield* told).slice(2), ["m-3-0 → ", "m-4-0 → notify"])
     }))
 
   test("without actions the sink of that name is one like any other", () =>
     Effect.gen(function* () {
       const { storage, owner } = yield* started()
-      const { rows } = yield* storage.mint(owner, batch([match(at(1), { sinks: ["actions"] })]))
+      const { rows } = yield* storage.commitBatch(owner, batch([match(at(1), { sinks: ["actions"] })]))
       assert.deepInclude(rows[0], { sink: "actions", state: "pending", slot: true })
       yield* settleAll(owner, rows)
       yield* rollBack(owner, at(0))
-      assert.lengthOf(yield* storage.owed("net", "actions", all), 1)
+      assert.lengthOf(yield* storage.undelivered("net", "actions", all), 1)
       assert.deepStrictEqual(yield* told, [])
     }))
 
   test("a late find is told to actions", () =>
     Effect.gen(function* () {
       const { storage, owner } = yield* started()
-      yield* storage.mint(owner, batch([], { upTo: at(9), anchors: [{ primary: 3, hash: "three" }] }))
+      yield* storage.commitBatch(owner, batch([], { upTo: at(9), anchors: [{ primary: 3, hash: "three" }] }))
       const found = [3, 4].map((n) => ({ ...match(at(n), { sinks }), hash: "three" }))
-      const { rows } = yield* storage.mintLate(owner, late(found, terms))
+      const { rows } = yield* storage.commitLate(owner, late(found, terms))
       assert.lengthOf(rows, 1)
       assert.deepStrictEqual(yield* told, ["m-3-0 → credit, notify"])
     }))
@@ -146,8 +146,8 @@ export const actions = (test: Test): void => {
       yield* storage.change({ putNetworks: [network("net")], putMonitors: [monitor("transfers")] })
       const gate = { type: "threshold", count: 2, windowMs: 10, by: null } as const
       const hits = [1, 2].map((n) => hit(at(n), gate, { time: n, sinks: ["actions"] }))
-      const first = yield* storage.mint(owner, batch(hits.slice(0, 1), terms))
-      const second = yield* storage.mint(owner, batch(hits.slice(1), terms))
+      const first = yield* storage.commitBatch(owner, batch(hits.slice(0, 1), terms))
+      const second = yield* storage.commitBatch(owner, batch(hits.slice(1), terms))
       assert.deepStrictEqual([first.rows, second.rows, second.published], [[], [], 2])
       assert.deepStrictEqual(yield* told, ["m-1-0 → credit, notify", "m-2-0 → credit, notify"])
       const { events } = yield* outbox
@@ -173,14 +173,14 @@ export const actions = (test: Test): void => {
       const { storage, owner } = yield* started()
       yield* commitAt(owner, 1, 2, 3)
       const back = Effect.fnUntraced(function* () {
-        yield* settleAll(owner, yield* storage.owed("net", "log", all))
+        yield* settleAll(owner, yield* storage.undelivered("net", "log", all))
         yield* storage.invalidate(owner, { from: at(2), cause: "reorg" })
         // The orphans leave the chain together, although they are retracted in steps.
         assert.deepInclude(yield* storage.matchState("m-3-0"), { canonical: false })
         assert.deepInclude(yield* storage.matchState("m-2-0"), { canonical: true })
         yield* retractAllTo(owner)
-        assert.deepStrictEqual(yield* storage.owedSinks("net"), ["log"])
-        yield* settleAll(owner, yield* storage.owed("net", "log", all))
+        assert.deepStrictEqual(yield* storage.sinksWithBacklog("net"), ["log"])
+        yield* settleAll(owner, yield* storage.undelivered("net", "log", all))
         yield* storage.rewind(owner, 1000)
       })
       yield* back()
@@ -198,7 +198,7 @@ export const actions = (test: Test): void => {
       assert.deepStrictEqual(yield* storage.matchState("m-2-0"), { canonical: true, life: 1 })
       // It comes again while another set of actions is subscribed.
       const now = { actions: new Map([["transfers", ["audit"]]]) }
-      yield* storage.mint(owner, batch([match(at(3), { sinks })], now))
+      yield* storage.commitBatch(owner, batch([match(at(3), { sinks })], now))
       assert.deepStrictEqual(yield* storage.matchState("m-3-0"), { canonical: true, life: 2 })
       yield* back()
       assert.deepStrictEqual((yield* told).slice(4), ["m-3-0-2 → audit", "m-3-0-2-r → audit"])
@@ -210,7 +210,7 @@ export const actions = (test: Test): void => {
       const { storage, owner } = yield* started()
       const failure = "permanent: predicate: no such field"
       const failed = [1, 2, 3].map((n) => match(at(n), { sinks: ["actions"], failure }))
-      yield* storage.mint(owner, batch(failed, terms))
+      yield* storage.commitBatch(owner, batch(failed, terms))
       assert.deepStrictEqual(yield* told, [])
       const letters = yield* storage.deadLetters({ network: "net" }, { after: 0, limit: 10 })
       assert.deepStrictEqual(
@@ -228,7 +228,7 @@ export const actions = (test: Test): void => {
       yield* storage.invalidate(owner, { from: at(0), cause: "reorg" })
       yield* retractAllTo(owner)
       assert.deepStrictEqual((yield* told).slice(1), ["m-1-0-r → credit, notify"])
-      assert.deepStrictEqual(yield* storage.owedSinks("net"), [])
+      assert.deepStrictEqual(yield* storage.sinksWithBacklog("net"), [])
       // Its match ended, so that nobody must hear of it any more.
       assert.isFalse(yield* replay(1))
       assert.lengthOf(yield* told, 2)
@@ -237,21 +237,21 @@ export const actions = (test: Test): void => {
   test("what was owed to the sink while no program with actions ran becomes events, some rows at a time", () =>
     Effect.gen(function* () {
       const { storage, owner } = yield* started()
-      yield* storage.mint(owner, batch([match(at(1), { sinks }), match(at(2), { sinks: ["actions"] })]))
+      yield* storage.commitBatch(owner, batch([match(at(1), { sinks }), match(at(2), { sinks: ["actions"] })]))
       yield* commitAt(owner, 3)
       yield* storage.invalidate(owner, { from: at(2), cause: "reorg" })
       yield* retractAll(owner)
-      assert.lengthOf(yield* storage.owed("net", "actions", all), 3)
-      assert.strictEqual(yield* storage.emitOwed(owner, terms, 2), 2)
-      assert.strictEqual(yield* storage.emitOwed(owner, terms, 2), 1)
-      assert.strictEqual(yield* storage.emitOwed(owner, terms, 2), 0)
+      assert.lengthOf(yield* storage.undelivered("net", "actions", all), 3)
+      assert.strictEqual(yield* storage.emitBacklog(owner, terms, 2), 2)
+      assert.strictEqual(yield* storage.emitBacklog(owner, terms, 2), 1)
+      assert.strictEqual(yield* storage.emitBacklog(owner, terms, 2), 0)
       assert.deepStrictEqual(yield* told, [
         "m-3-0 → credit, notify",
         "m-1-0 → credit, notify",
         "m-2-0 → credit, notify",
         "m-3-0-r → credit, notify",
       ])
-      assert.deepStrictEqual(yield* storage.owedSinks("net"), ["log"])
+      assert.deepStrictEqual(yield* storage.sinksWithBacklog("net"), ["log"])
       assert.deepStrictEqual(yield* storage.openSlots("net"), [{ cursor: at(1), rows: 1 }])
     }))
 
@@ -263,7 +263,7 @@ export const actions = (test: Test): void => {
         Stream.runForEach(storage.newEvents, () => Queue.offer(signals, undefined)),
         { startImmediately: true },
       )
-      yield* storage.mint(owner, batch([match(at(1))], terms))
+      yield* storage.commitBatch(owner, batch([match(at(1))], terms))
       yield* Effect.yieldNow
       assert.strictEqual(yield* Queue.size(signals), 0)
       yield* commitAt(owner, 2)
@@ -288,10 +288,10 @@ export const actions = (test: Test): void => {
     Effect.gen(function* () {
       const { storage, owner } = yield* started()
       yield* commitAt(owner, 1, 2, 3, 4, 5)
-      yield* settleAll(owner, yield* storage.owed("net", "log", all))
+      yield* settleAll(owner, yield* storage.undelivered("net", "log", all))
       const far = at(100)
-      yield* storage.mint(owner, batch([match(far, { sinks })], { ...terms, upTo: far, checkpoint: far }))
-      yield* settleAll(owner, yield* storage.owed("net", "log", all))
+      yield* storage.commitBatch(owner, batch([match(far, { sinks })], { ...terms, upTo: far, checkpoint: far }))
+      yield* settleAll(owner, yield* storage.undelivered("net", "log", all))
       yield* storage.checkpoint(owner, far)
       yield* TestClock.adjust(retention + 1)
       yield* endAll("credit", "succeeded")
@@ -322,9 +322,10 @@ export const actions = (test: Test): void => {
       const other = yield* claim(storage, "other")
       yield* storage.begin(other, at(0))
       yield* commitAt(owner, 1, 2)
-      yield* storage.mint(owner, batch([match(at(3), { sinks: ["actions"], monitor: "mints" })], terms))
-      yield* storage.mint(other, batch([match(at(1), { id: "o", sinks: ["actions"] })], terms))
-      const open = (by: Parameters<typeof storage.debts>[0]) => Effect.map(storage.debts(by), (debts) => debts.actions)
+      yield* storage.commitBatch(owner, batch([match(at(3), { sinks: ["actions"], monitor: "mints" })], terms))
+      yield* storage.commitBatch(other, batch([match(at(1), { id: "o", sinks: ["actions"] })], terms))
+      const open = (by: Parameters<typeof storage.countBacklog>[0]) =>
+        Effect.map(storage.countBacklog(by), (countBacklog) => countBacklog.actions)
       assert.deepStrictEqual(
         yield* Effect.all([
           open({ network: "net" }),

@@ -28,7 +28,7 @@ export const activity = (test: Test): void => {
       const { storage, owner } = yield* withResources
       // The chain's clock is ahead for the second match, and the third has no time.
       const matches = [NOW, NOW + 5 * MINUTE.ms, null].map((time, i) => match(at(i + 1), { time, sinks: [] }))
-      yield* storage.mint(owner, batch(matches, { upTo: at(50), checkpoint: at(50) }))
+      yield* storage.commitBatch(owner, batch(matches, { upTo: at(50), checkpoint: at(50) }))
       const countOf = (period: Period) => storage.networkCounts("net", { period, start: NOW, ms: period.ms, count: 1 })
       for (const [days, expected] of [
         [2, [3, 3]],
@@ -45,10 +45,10 @@ export const activity = (test: Test): void => {
   test("counts a late match once, however often it is found", () =>
     Effect.gen(function* () {
       const { storage, owner, revision } = yield* withResources
-      yield* storage.mint(owner, batch([], { upTo: at(5), anchors: [{ primary: 2, hash: "two" }] }))
+      yield* storage.commitBatch(owner, batch([], { upTo: at(5), anchors: [{ primary: 2, hash: "two" }] }))
       const found = late([{ ...match(at(2), { revision, time: NOW }), hash: "two" }])
-      yield* storage.mintLate(owner, found)
-      yield* storage.mintLate(owner, found)
+      yield* storage.commitLate(owner, found)
+      yield* storage.commitLate(owner, found)
       const counted = (yield* storage.monitorActivity(["transfers"])).get("transfers")
       assert.deepInclude(counted, { events: 1, hits: 1, matches: 1, lastEventAt: NOW, lastMatchAt: NOW })
     }))
@@ -57,7 +57,7 @@ export const activity = (test: Test): void => {
     Effect.gen(function* () {
       const { storage, owner } = yield* withResources
       const add = (primary: number, length: number) =>
-        storage.mint(owner, batch(Array.from({ length }, (_, i) => match(at(primary, i)))))
+        storage.commitBatch(owner, batch(Array.from({ length }, (_, i) => match(at(primary, i)))))
       const backlog = Effect.map(storage.sinkActivity(), (sinks) => sinks.get("log")?.backlog)
       const { rows } = yield* add(1, 1_100)
       yield* storage.noteSinks(owner, new Map([["log", { counted: { rows: 1_100, lastSeq: rows.at(-1)!.seq } }]]))

@@ -9,7 +9,7 @@ export const committing = (test: Test): void => {
     Effect.gen(function* () {
       const { storage, owner } = yield* started()
       const matches = [1, 2, 3, 4].map((n) => match(at(n)))
-      yield* storage.mint(owner, batch(matches))
+      yield* storage.commitBatch(owner, batch(matches))
       yield* rollBack(owner, at(3))
       assert.sameMembers([...(yield* storage.payloads("net", 2, 4))], [matches[1]!.payload, matches[2]!.payload])
       assert.lengthOf(yield* storage.payloads("net", 2, 4, ["other", matches[1]!.monitor]), 2)
@@ -20,7 +20,7 @@ export const committing = (test: Test): void => {
     Effect.gen(function* () {
       const { storage, owner } = yield* started()
       const matches = [1, 2, 3].map((n) => match(at(1, n), { sinks: ["log", "alerts"] }))
-      const committed = yield* storage.mint(owner, batch(matches, { offer: new Map([["log", 2]]) }))
+      const committed = yield* storage.commitBatch(owner, batch(matches, { offer: new Map([["log", 2]]) }))
       assert.deepInclude(committed, { published: 3, feedPosition: 3 })
       assert.deepStrictEqual(
         committed.rows.map(({ sink, state, cursor }) => [sink, state, cursor.secondary]),
@@ -39,7 +39,7 @@ export const committing = (test: Test): void => {
         seqs.toSorted((a, b) => a - b),
       )
       assert.deepStrictEqual(
-        yield* storage.owed("net", "log", all),
+        yield* storage.undelivered("net", "log", all),
         committed.rows.filter((row) => row.sink === "log"),
       )
       assert.deepInclude(committed.rows[0], {
@@ -57,22 +57,22 @@ export const committing = (test: Test): void => {
   test("an event whose match stands is neither written nor published again", () =>
     Effect.gen(function* () {
       const { storage, owner } = yield* started()
-      yield* storage.mint(owner, batch([match(at(1)), match(at(2))]))
-      const again = yield* storage.mint(owner, batch([match(at(1)), match(at(2)), match(at(3)), match(at(3))]))
+      yield* storage.commitBatch(owner, batch([match(at(1)), match(at(2))]))
+      const again = yield* storage.commitBatch(owner, batch([match(at(1)), match(at(2)), match(at(3)), match(at(3))]))
       assert.deepStrictEqual(
         again.rows.map(({ matchId }) => matchId),
         ["m-3-0"],
       )
       assert.deepInclude(again, { published: 1, feedPosition: 3 })
-      assert.lengthOf(yield* storage.owed("net", "log", all), 3)
+      assert.lengthOf(yield* storage.undelivered("net", "log", all), 3)
     }))
 
   test("a match without sinks is published and owed to no one", () =>
     Effect.gen(function* () {
       const { storage, owner } = yield* started()
-      const committed = yield* storage.mint(owner, batch([match(at(1), { sinks: [] })]))
+      const committed = yield* storage.commitBatch(owner, batch([match(at(1), { sinks: [] })]))
       assert.deepStrictEqual(committed, { rows: [], silenced: [], published: 1, feedPosition: 1 })
-      assert.deepStrictEqual(yield* storage.owedSinks("net"), [])
+      assert.deepStrictEqual(yield* storage.sinksWithBacklog("net"), [])
       assert.lengthOf(yield* storage.feedPage({ network: "net", ...everything }), 1)
     }))
 
@@ -80,7 +80,7 @@ export const committing = (test: Test): void => {
     Effect.gen(function* () {
       const { storage, owner } = yield* started()
       const failure = "permanent: predicate: no such field"
-      const committed = yield* storage.mint(
+      const committed = yield* storage.commitBatch(
         owner,
         batch([match(at(1), { failure }), match(at(2), { failure, sinks: [] }), match(at(3))]),
       )
@@ -102,8 +102,8 @@ export const committing = (test: Test): void => {
   test("a late find is committed only with the recorded hash, holds no slot and moves nothing", () =>
     Effect.gen(function* () {
       const { storage, owner } = yield* started()
-      yield* storage.mint(owner, batch([], { upTo: at(9), anchors: [{ primary: 5, hash: "five" }] }))
-      const committed = yield* storage.mintLate(
+      yield* storage.commitBatch(owner, batch([], { upTo: at(9), anchors: [{ primary: 5, hash: "five" }] }))
+      const committed = yield* storage.commitLate(
         owner,
         late(
           [
@@ -135,7 +135,7 @@ export const committing = (test: Test): void => {
         items.map((item) => item.kind === "match" && item.late),
         [true, true],
       )
-      const again = yield* storage.mintLate(owner, late([{ ...match(at(5)), hash: "five" }]))
+      const again = yield* storage.commitLate(owner, late([{ ...match(at(5)), hash: "five" }]))
       assert.deepInclude(again, { rows: [], silenced: [], published: 0 })
     }))
 }

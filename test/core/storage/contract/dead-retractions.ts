@@ -10,12 +10,12 @@ export const deadRetractions = (test: Test): void => {
     Effect.gen(function* () {
       const { storage, owner } = yield* started()
       const commit = (...primaries: Array<number>) =>
-        storage.mint(owner, batch(primaries.map((primary) => match(at(primary)))))
+        storage.commitBatch(owner, batch(primaries.map((primary) => match(at(primary)))))
       const read = (after = 0, limit = 10) => storage.deadRetractions("net", "log", { after, limit })
       const laterLives = Effect.map(read(), (found) => found.map(({ laterLife }) => laterLife))
       yield* settleAll(owner, (yield* commit(2, 3, 4, 5, 6)).rows)
       yield* rollBack(owner, at(1, 9))
-      yield* settleAll(owner, yield* storage.owed("net", "log", all), "transient: sink down")
+      yield* settleAll(owner, yield* storage.undelivered("net", "log", all), "transient: sink down")
       const [delivered, failed, heldBack] = (yield* commit(2, 3, 4, 5)).rows
       const outcomes = [
         { seq: delivered!.seq, state: "delivered", attempts: 1, reason: null },
@@ -50,7 +50,7 @@ export const deadRetractions = (test: Test): void => {
         { reason: refused },
       ] as const
       const failed = match(at(9), { failure: refused })
-      const { rows } = yield* storage.mint(owner, batch([...deaths.map((_, i) => match(at(i + 1))), failed]))
+      const { rows } = yield* storage.commitBatch(owner, batch([...deaths.map((_, i) => match(at(i + 1))), failed]))
       const outcomes = deaths.map((death, i) => ({ seq: rows[i]!.seq, state: "dead" as const, attempts: 1, ...death }))
       yield* storage.settle(owner, { outcomes, offered: [] })
       const letters = yield* storage.deadLetters({ network: "net" }, { after: 0, limit: 10 })
@@ -72,12 +72,16 @@ export const deadRetractions = (test: Test): void => {
       const gate: Gate = { type: "threshold", count: 2, windowMs: 1000, by: null }
       const hitAt = (primary: number) => hit(at(primary), gate, { time: primary })
       // 1 and 20 are one emission; a fork takes 20 back, and the sink hears of neither retraction.
-      const first = yield* storage.mint(owner, batch([hitAt(1), hitAt(20)]))
+      const first = yield* storage.commitBatch(owner, batch([hitAt(1), hitAt(20)]))
       yield* settleAll(owner, first.rows)
       yield* rollBack(owner, at(10, 9))
-      yield* settleAll(owner, yield* storage.owed("net", "log", { ...all, kind: "retracted" }), "transient: sink down")
+      yield* settleAll(
+        owner,
+        yield* storage.undelivered("net", "log", { ...all, kind: "retracted" }),
+        "transient: sink down",
+      )
       // 1 and 12 are the next emission: 1 stands in its second life, and the sink has heard of it.
-      const second = yield* storage.mint(owner, batch([hitAt(12)]))
+      const second = yield* storage.commitBatch(owner, batch([hitAt(12)]))
       assert.deepStrictEqual(
         second.rows.map(({ matchId, life }) => [matchId, life]),
         [
@@ -86,12 +90,12 @@ export const deadRetractions = (test: Test): void => {
         ],
       )
       yield* settleAll(owner, second.rows)
-      yield* storage.mint(owner, batch([], { upTo: at(20, 9) }))
+      yield* storage.commitBatch(owner, batch([], { upTo: at(20, 9) }))
       // A fork behind both.
       yield* rollBack(owner, at(15, 9))
-      const owed = yield* storage.owed("net", "log", { ...all, kind: "retracted" })
+      const undelivered = yield* storage.undelivered("net", "log", { ...all, kind: "retracted" })
       assert.deepStrictEqual(
-        owed.map(({ matchId, life }) => [matchId, life]),
+        undelivered.map(({ matchId, life }) => [matchId, life]),
         [["m-20-0", 1]],
       )
     }))

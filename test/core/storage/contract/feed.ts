@@ -8,7 +8,7 @@ export const feed = (test: Test): void => {
   test("pages hold what was published behind a position, up to a bound, for some monitors or all", () =>
     Effect.gen(function* () {
       const { storage, owner } = yield* started()
-      yield* storage.mint(
+      yield* storage.commitBatch(
         owner,
         batch([1, 2, 3, 4].map((n) => match(at(n), n % 2 === 0 ? { monitor: "even", time: null } : {}))),
       )

@@ -30,7 +30,7 @@ export const leases = (test: Test): void => {
     Effect.gen(function* () {
       const { storage, owner } = yield* started()
       yield* Effect.flip(storage.claim("net", other))
-      assert.lengthOf((yield* storage.mint(owner, batch([match(at(1))]))).rows, 1)
+      assert.lengthOf((yield* storage.commitBatch(owner, batch([match(at(1))]))).rows, 1)
       yield* storage.claim("another", other)
     }))
 
@@ -83,7 +83,7 @@ export const leases = (test: Test): void => {
     Effect.gen(function* () {
       const { storage, owner } = yield* started()
       yield* TestClock.adjust(60_000)
-      yield* storage.mint(owner, batch([match(at(1))]))
+      yield* storage.commitBatch(owner, batch([match(at(1))]))
       yield* storage.renew(owner, 15_000)
       assert.instanceOf(yield* Effect.flip(storage.claim("net", other)), Held)
       yield* TestClock.adjust(60_000)

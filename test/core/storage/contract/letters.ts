@@ -32,7 +32,7 @@ export const letters = (test: Test): void => {
     const matches = [1, 2, 3, 4].map((n) =>
       match(at(n), { sinks: ["log", "alerts"], monitor: n % 2 === 0 ? "even" : "odd" }),
     )
-    const { rows } = yield* run.storage.mint(run.owner, batch(matches))
+    const { rows } = yield* run.storage.commitBatch(run.owner, batch(matches))
     yield* settleAll(run.owner, rows, "transient: down")
     return { ...run, rows }
   })
@@ -45,8 +45,8 @@ export const letters = (test: Test): void => {
       assert.deepStrictEqual(ids(yield* list(storage, { sink: "log", monitor: "even" })), ["m-2-0", "m-4-0"])
       assert.deepStrictEqual(ids(yield* list(storage, { monitor: "odd" })), ["m-1-0", "m-1-0", "m-3-0", "m-3-0"])
       assert.deepStrictEqual(yield* list(storage, { network: "other" }), [])
-      assert.deepInclude(yield* storage.debts({ sink: "log" }), { dead: 4 })
-      assert.deepInclude(yield* storage.debts({ network: "net", monitor: "even" }), { dead: 4 })
+      assert.deepInclude(yield* storage.countBacklog({ sink: "log" }), { dead: 4 })
+      assert.deepInclude(yield* storage.countBacklog({ network: "net", monitor: "even" }), { dead: 4 })
     }))
 
   test("are listed and counted by kind and by whether their match was taken back, in the order of dying", () =>
@@ -60,7 +60,7 @@ export const letters = (test: Test): void => {
       yield* rollBack(owner, at(3))
       const ended = ["log match m-4-0 ended", "alerts match m-4-0 ended"]
       assert.sameMembers(yield* shown({ ended: true }), ended)
-      yield* settleAll(owner, yield* storage.owed("net", "log", all), "transient: sink down")
+      yield* settleAll(owner, yield* storage.undelivered("net", "log", all), "transient: sink down")
       const retraction = "log retracted m-4-0 ended"
       assert.deepStrictEqual((yield* shown({ ended: true })).at(-1), retraction)
       assert.sameMembers(yield* shown({ ended: true }), [...ended, retraction])
@@ -86,7 +86,7 @@ export const letters = (test: Test): void => {
   test("an event whose predicate failed is one as well", () =>
     Effect.gen(function* () {
       const { storage, owner } = yield* started()
-      yield* storage.mint(owner, batch([match(at(1), { failure: "permanent: predicate: no" })]))
+      yield* storage.commitBatch(owner, batch([match(at(1), { failure: "permanent: predicate: no" })]))
       assert.deepStrictEqual(ids(yield* list(storage, { monitor: "transfers" })), ["m-1-0"])
     }))
 
@@ -100,7 +100,7 @@ export const letters = (test: Test): void => {
         yield* list(storage),
         before.map((letter) => (letter.seq === seq ? { ...letter, attempts: 4, reason: "transient: again" } : letter)),
       )
-      assert.deepStrictEqual(yield* storage.owed("net", "log", all), [])
+      assert.deepStrictEqual(yield* storage.undelivered("net", "log", all), [])
     }))
 
   test("one that a replay delivered is gone, and its match is still retracted", () =>
@@ -114,7 +114,7 @@ export const letters = (test: Test): void => {
       assert.isFalse(yield* storage.replayed(owner, { seq, state: "dead", attempts: 9, reason: "transient: late" }))
       assert.lengthOf(yield* list(storage), 7)
       yield* rollBack(owner, at(3))
-      assert.deepStrictEqual(ids(yield* storage.owed("net", "log", all)), ["m-4-0"])
+      assert.deepStrictEqual(ids(yield* storage.undelivered("net", "log", all)), ["m-4-0"])
     }))
 
   test("are counted for each sink and monitor that has any", () =>
@@ -151,7 +151,7 @@ export const letters = (test: Test): void => {
       assert.strictEqual(yield* storage.discard(owner, [rows[6]!.seq, rows[1]!.seq]), 1)
       assert.lengthOf(yield* list(storage), 5)
       yield* rollBack(owner, at(3))
-      assert.deepStrictEqual(ids(yield* storage.owed("net", "log", all)), ["m-4-0"])
+      assert.deepStrictEqual(ids(yield* storage.undelivered("net", "log", all)), ["m-4-0"])
     }))
 
   test("retractions that died are offered again, in the order of dying", () =>
@@ -159,16 +159,16 @@ export const letters = (test: Test): void => {
       const { storage, owner } = yield* dead()
       yield* rollBack(owner, at(1))
       for (const name of ["log", "alerts"]) {
-        yield* settleAll(owner, yield* storage.owed("net", name, all), "transient: sink down")
+        yield* settleAll(owner, yield* storage.undelivered("net", name, all), "transient: sink down")
       }
       const first = yield* storage.offerRetractions(owner, "log", 2)
       assert.deepStrictEqual(ids(first), ["m-2-0", "m-3-0"])
       assert.deepInclude(first[0], { kind: "retracted", state: "pending", attempts: 0, sink: "log", payload: "" })
       assert.deepStrictEqual(ids(yield* storage.offerRetractions(owner, "log", 2)), ["m-4-0"])
       assert.deepStrictEqual(yield* storage.offerRetractions(owner, "log", 2), [])
-      const owed = yield* storage.owed("net", "log", all)
-      assert.deepStrictEqual(ids(owed), ["m-2-0", "m-3-0", "m-4-0"])
-      assert.deepStrictEqual(owed.slice(0, 2), first)
+      const undelivered = yield* storage.undelivered("net", "log", all)
+      assert.deepStrictEqual(ids(undelivered), ["m-2-0", "m-3-0", "m-4-0"])
+      assert.deepStrictEqual(undelivered.slice(0, 2), first)
       assert.lengthOf(yield* list(storage, { sink: "alerts" }), 7)
     }))
 
@@ -176,18 +176,18 @@ export const letters = (test: Test): void => {
     Effect.gen(function* () {
       const { storage, owner } = yield* dead()
       yield* rollBack(owner, at(3))
-      yield* settleAll(owner, yield* storage.owed("net", "log", all), "transient: sink down")
-      const again = yield* storage.mint(owner, batch([match(at(4), { monitor: "even" })]))
+      yield* settleAll(owner, yield* storage.undelivered("net", "log", all), "transient: sink down")
+      const again = yield* storage.commitBatch(owner, batch([match(at(4), { monitor: "even" })]))
       assert.deepInclude(again.rows[0], { matchId: "m-4-0", life: 2 })
       const owedTo = (sink: string) =>
-        storage.isRetractionOwed({ network: "net", sink, matchId: "m-4-0", cursor: at(4) })
+        storage.hasUndeliveredRetraction({ network: "net", sink, matchId: "m-4-0", cursor: at(4) })
       assert.deepStrictEqual([yield* owedTo("log"), yield* owedTo("alerts")], [false, true])
       assert.deepStrictEqual(yield* storage.offerRetractions(owner, "log", 10), [])
       yield* settleAll(owner, again.rows)
       yield* storage.invalidate(owner, { from: at(3), cause: "reorg" })
       yield* retractAll(owner)
       assert.deepStrictEqual(
-        (yield* storage.owed("net", "log", all)).map(({ life }) => life),
+        (yield* storage.undelivered("net", "log", all)).map(({ life }) => life),
         [1, 2],
       )
     }))
@@ -195,31 +195,31 @@ export const letters = (test: Test): void => {
   test("the oldest undelivered row tells its age, and undelivered rows are counted piece by piece", () =>
     Effect.gen(function* () {
       const { storage, owner } = yield* started()
-      assert.isNull(yield* storage.oldestOwed("net", "log"))
-      const { rows } = yield* storage.mint(owner, batch([match(at(1)), match(at(2))]))
-      assert.strictEqual(yield* storage.oldestOwed("net", "log"), 0)
-      const count = (afterSeq: number, limit: number) => storage.countOwed("net", "log", { afterSeq, limit })
+      assert.isNull(yield* storage.oldestUndelivered("net", "log"))
+      const { rows } = yield* storage.commitBatch(owner, batch([match(at(1)), match(at(2))]))
+      assert.strictEqual(yield* storage.oldestUndelivered("net", "log"), 0)
+      const count = (afterSeq: number, limit: number) => storage.countUndelivered("net", "log", { afterSeq, limit })
       assert.deepStrictEqual(yield* count(0, 1), { rows: 1, lastSeq: rows[0]!.seq })
       assert.deepStrictEqual(yield* count(rows[0]!.seq, 9), { rows: 1, lastSeq: rows[1]!.seq })
       assert.deepStrictEqual(yield* count(rows[1]!.seq, 9), { rows: 0, lastSeq: 0 })
       yield* settleAll(owner, rows)
       assert.strictEqual((yield* count(0, 9)).rows, 0)
-      assert.isNull(yield* storage.oldestOwed("net", "log"))
+      assert.isNull(yield* storage.oldestUndelivered("net", "log"))
     }))
 
   test("a deleted monitor's matches are let go of, and their retractions are owed all the same", () =>
     Effect.gen(function* () {
       const { storage, owner } = yield* started()
       yield* storage.change({ putNetworks: [network("net")], putMonitors: [monitor("transfers")] })
-      const { rows } = yield* storage.mint(owner, batch([match(at(1)), match(at(2))]))
+      const { rows } = yield* storage.commitBatch(owner, batch([match(at(1)), match(at(2))]))
       yield* settleAll(owner, rows)
-      yield* storage.mint(owner, batch([match(at(3), { sinks: ["log", "alerts"] })]))
+      yield* storage.commitBatch(owner, batch([match(at(3), { sinks: ["log", "alerts"] })]))
       yield* rollBack(owner, at(1))
-      assert.deepInclude(yield* storage.debts({ monitor: "transfers" }), { owed: 1 })
-      yield* storage.mint(owner, batch([match(at(4))]))
+      assert.deepInclude(yield* storage.countBacklog({ monitor: "transfers" }), { undelivered: 1 })
+      yield* storage.commitBatch(owner, batch([match(at(4))]))
       yield* storage.change({ deleteMonitors: ["transfers"], discard: [{ monitor: "transfers" }] })
       assert.deepStrictEqual(
-        (yield* storage.owed("net", "log", all)).map(({ matchId, kind }) => [matchId, kind]),
+        (yield* storage.undelivered("net", "log", all)).map(({ matchId, kind }) => [matchId, kind]),
         [["m-2-0", "retracted"]],
       )
     }))

@@ -10,7 +10,7 @@ export const lookups = (test: Test): void => {
     Effect.gen(function* () {
       const { storage, owner } = yield* started()
       const one = match(at(5), { sinks: ["done", "dead", "slow"], silenced: ["quiet"] })
-      const { rows } = yield* storage.mint(owner, batch([one, match(at(6))]))
+      const { rows } = yield* storage.commitBatch(owner, batch([one, match(at(6))]))
       const to = (name: string) => rows.filter(({ sink }) => sink === name)
       yield* settleAll(owner, to("done"))
       yield* settleAll(owner, to("dead"), "permanent: HTTP 400")
@@ -26,7 +26,7 @@ export const lookups = (test: Test): void => {
       })
 
       yield* rollBack(owner, at(4))
-      yield* storage.mint(owner, batch([{ ...one, sinks: ["done"], silenced: undefined }]))
+      yield* storage.commitBatch(owner, batch([{ ...one, sinks: ["done"], silenced: undefined }]))
       const [first, second] = yield* storage.matchesAt("net", one.monitor, 5)
       assert.deepStrictEqual([first!.isRetracted, second!.isRetracted], [true, false])
       assert.isEmpty(yield* storage.matchesAt("net", "other", 5))
@@ -51,7 +51,7 @@ export const lookups = (test: Test): void => {
       yield* storage.change({ putNetworks: [network("net")], putMonitors: [monitor("transfers")] })
       const gate: Gate = { type: "threshold", count: 2, windowMs: 10, by: null }
       const hits = [1, 2, 3].map((n) => hit(at(n), gate, { time: n }))
-      yield* storage.mint(owner, batch(hits))
+      yield* storage.commitBatch(owner, batch(hits))
       const [first] = hits
       const found = yield* storage.gateHits({ ...first!, key: first!.gate!.key }, { from: 2, to: 9 }, 10)
       assert.sameDeepMembers(

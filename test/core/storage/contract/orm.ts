@@ -61,7 +61,7 @@ export const orm = (test: Test): void => {
         ).pipe(Effect.exit),
       )
       yield* Deferred.await(inside)
-      const commit = yield* Effect.forkChild(storage.mint(owner, batch([match(at(1))])))
+      const commit = yield* Effect.forkChild(storage.commitBatch(owner, batch([match(at(1))])))
       const other = yield* Effect.forkChild(
         Effect.promise(async () => {
           const em = mikro.em.fork()
@@ -79,7 +79,7 @@ export const orm = (test: Test): void => {
         accounts.map(({ id }) => id),
         ["kept"],
       )
-      assert.lengthOf(yield* storage.owed("net", "log", all), 1)
+      assert.lengthOf(yield* storage.undelivered("net", "log", all), 1)
     }).pipe(Effect.scoped))
 
   test("a transaction of a program may be nested, and part of it taken back", () =>
@@ -105,7 +105,7 @@ export const orm = (test: Test): void => {
     Effect.gen(function* () {
       const { storage, owner } = yield* started()
       yield* Effect.scoped(storage.orm({ entities: [Account] }))
-      yield* storage.mint(owner, batch([match(at(1))]))
-      assert.lengthOf(yield* storage.owed("net", "log", all), 1)
+      yield* storage.commitBatch(owner, batch([match(at(1))]))
+      assert.lengthOf(yield* storage.undelivered("net", "log", all), 1)
     }))
 }

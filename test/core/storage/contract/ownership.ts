@@ -15,8 +15,8 @@ export const ownership = (test: Test): void => {
       const refused = yield* Effect.all(
         [
           storage.begin(owner, at(1)),
-          storage.mint(owner, batch([match(at(1))])),
-          storage.mintLate(owner, late([])),
+          storage.commitBatch(owner, batch([match(at(1))])),
+          storage.commitLate(owner, late([])),
           storage.settle(owner, { outcomes: [], offered: [] }),
           storage.checkpoint(owner, at(1)),
           storage.prune(owner, { journalDepth: 1, feedRetention: 1, actionRetention: 0, limit: 10 }),
@@ -32,7 +32,7 @@ export const ownership = (test: Test): void => {
         refused.map((error) => error instanceof NotOwner),
         refused.map(() => true),
       )
-      assert.deepStrictEqual(yield* storage.owed("net", "log", all), [])
+      assert.deepStrictEqual(yield* storage.undelivered("net", "log", all), [])
       assert.deepInclude(yield* storage.pipeline("net"), { committed: at(0), paused: false })
       assert.isNull(yield* storage.invalidation("net"))
     }))
@@ -51,15 +51,15 @@ export const ownership = (test: Test): void => {
       const other = yield* started("other")
       const exits = yield* Effect.all(
         [
-          Effect.exit(storage.mint(owner, batch([match(at(1))]))),
-          Effect.exit(storage.mint({ network: "net", epoch: 99 }, batch([match(at(2))]))),
-          Effect.exit(storage.mint(other.owner, batch([match(at(3))]))),
+          Effect.exit(storage.commitBatch(owner, batch([match(at(1))]))),
+          Effect.exit(storage.commitBatch({ network: "net", epoch: 99 }, batch([match(at(2))]))),
+          Effect.exit(storage.commitBatch(other.owner, batch([match(at(3))]))),
         ],
         { concurrency: "unbounded" },
       )
       assert.deepStrictEqual(exits.map(Exit.isSuccess), [true, false, true])
-      assert.lengthOf(yield* storage.owed("net", "log", all), 1)
-      assert.lengthOf(yield* storage.owed("other", "log", all), 1)
+      assert.lengthOf(yield* storage.undelivered("net", "log", all), 1)
+      assert.lengthOf(yield* storage.undelivered("other", "log", all), 1)
     }))
 
   test("one write that breaks takes none of those with it that wait beside it", () =>
@@ -68,7 +68,7 @@ export const ownership = (test: Test): void => {
       const broken = match(at(2), { payload: null as unknown as string })
       const exits = yield* Effect.all(
         [match(at(1)), broken, match(at(3))].map((one) =>
-          Effect.exit(storage.mint(owner, batch([one], { upTo: at(3) }))),
+          Effect.exit(storage.commitBatch(owner, batch([one], { upTo: at(3) }))),
         ),
         { concurrency: "unbounded" },
       )
@@ -81,7 +81,7 @@ export const ownership = (test: Test): void => {
           ["m-3-0", 2],
         ],
       )
-      const error = yield* Effect.flip(storage.mint(owner, batch([broken])))
+      const error = yield* Effect.flip(storage.commitBatch(owner, batch([broken])))
       assert.deepInclude(error, { _tag: "StorageError", operation: "mint", retryable: false })
     }))
 }

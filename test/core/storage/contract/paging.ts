@@ -54,14 +54,14 @@ const makeChain = Effect.fnUntraced(function* (network: string, random: Generato
   const mine = Effect.suspend(() => {
     const upTo = at(++head, 2_147_483_647)
     const matches = Array.from({ length: random.below(4) }, (_, i) => found(head, i))
-    return storage.mint(owner, batch(matches, { upTo, checkpoint: upTo }))
+    return storage.commitBatch(owner, batch(matches, { upTo, checkpoint: upTo }))
   })
 
   const findLate = Effect.suspend(() => {
     if (head === final) return Effect.void
     const primary = final + 1 + random.below(head - final)
     const anchors = [{ primary, hash: "hash" }]
-    return storage.mintLate(owner, late([{ ...found(primary, 10 + items.length), hash: "hash" }], { anchors }))
+    return storage.commitLate(owner, late([{ ...found(primary, 10 + items.length), hash: "hash" }], { anchors }))
   })
 
   const reorganise = Effect.gen(function* () {
@@ -89,7 +89,7 @@ const makeChain = Effect.fnUntraced(function* (network: string, random: Generato
     /** Adds a match of each monitor, so that every subscription has a last item. */
     finish: Effect.suspend(() => {
       head++
-      return storage.mint(owner, batch(NAMES.map((name, i) => found(head, i, name))))
+      return storage.commitBatch(owner, batch(NAMES.map((name, i) => found(head, i, name))))
     }),
   }
 })

@@ -39,7 +39,7 @@ export const progress = (test: Test): void => {
       yield* storage.changeStart(owner, { moveTo: at(7), records: [b], forget: [a] })
       assert.deepInclude(yield* storage.pipeline("net"), { start: at(7), committed: at(7), checkpoint: at(7) })
       assert.isTrue((yield* storage.history(owner, 10)).isUnread)
-      yield* storage.mint(owner, batch([], { upTo: at(30), checkpoint: at(30) }))
+      yield* storage.commitBatch(owner, batch([], { upTo: at(30), checkpoint: at(30) }))
       yield* storage.changeStart(owner, { moveTo: at(2), records: [a], forget: [b] })
       assert.deepInclude(yield* storage.pipeline("net"), { start: at(7), committed: at(30) })
       assert.deepStrictEqual(yield* storage.records("net", { after: null, limit: 9 }), [b])
@@ -74,7 +74,7 @@ export const progress = (test: Test): void => {
     Effect.gen(function* () {
       const { storage, owner } = yield* started()
       const checkpoint = Effect.map(storage.pipeline("net"), (pipeline) => pipeline!.checkpoint)
-      yield* storage.mint(owner, batch([], { upTo: at(10), checkpoint: at(4) }))
+      yield* storage.commitBatch(owner, batch([], { upTo: at(10), checkpoint: at(4) }))
       assert.deepStrictEqual(yield* checkpoint, at(4))
       yield* storage.checkpoint(owner, at(3, 99))
       assert.deepStrictEqual(yield* checkpoint, at(4))
@@ -82,7 +82,7 @@ export const progress = (test: Test): void => {
       assert.deepStrictEqual(yield* checkpoint, at(4, 1))
       yield* storage.checkpoint(owner, at(11))
       assert.deepStrictEqual(yield* checkpoint, at(10))
-      yield* storage.mint(owner, batch([], { upTo: at(5), checkpoint: at(5) }))
+      yield* storage.commitBatch(owner, batch([], { upTo: at(5), checkpoint: at(5) }))
       assert.deepInclude(yield* storage.pipeline("net"), { committed: at(10), checkpoint: at(10) })
     }))
 
@@ -90,8 +90,8 @@ export const progress = (test: Test): void => {
     Effect.gen(function* () {
       const { storage, owner } = yield* started()
       const anchors = [1, 2, 3].map((primary) => ({ primary, hash: `a${primary}` }))
-      yield* storage.mint(owner, batch([], { upTo: at(3), anchors }))
-      yield* storage.mint(owner, batch([], { upTo: at(3), anchors: [{ primary: 2, hash: "b2" }] }))
+      yield* storage.commitBatch(owner, batch([], { upTo: at(3), anchors }))
+      yield* storage.commitBatch(owner, batch([], { upTo: at(3), anchors: [{ primary: 2, hash: "b2" }] }))
       assert.deepStrictEqual(yield* storage.anchors("net", 2, 10), [
         { primary: 2, hash: "b2" },
         { primary: 1, hash: "a1" },
@@ -104,7 +104,7 @@ export const progress = (test: Test): void => {
       const { storage, owner } = yield* started()
       yield* storage.change({ putMonitors: [monitor("old", {}, { matchRevision: "r2" }), monitor("new")] })
       const effective = ["old", "new"].map((id) => ({ monitor: id, matchRevision: "r1", from: at(4) }))
-      yield* storage.mint(owner, batch([], { upTo: at(5), effective }))
+      yield* storage.commitBatch(owner, batch([], { upTo: at(5), effective }))
       const { monitors } = yield* storage.resources
       assert.deepStrictEqual(
         monitors.map(({ definition, effectiveFrom }) => [definition.id, effectiveFrom]),

@@ -35,7 +35,7 @@ export const pruning = (test: Test): void => {
   test("keeps dead letters with their match, and undelivered rows", () =>
     Effect.gen(function* () {
       const { storage, owner } = yield* started()
-      const { rows } = yield* storage.mint(
+      const { rows } = yield* storage.commitBatch(
         owner,
         batch([match(at(1)), match(at(2)), match(at(3))], { anchors: [{ primary: 2, hash: "two" }] }),
       )
@@ -53,8 +53,8 @@ export const pruning = (test: Test): void => {
         letters.map(({ matchId, payload }) => [matchId, payload]),
         [["m-1-0", rows[0]!.payload]],
       )
-      assert.deepStrictEqual(yield* storage.owed("net", "log", all), [rows[1]!])
-      const again = yield* storage.mint(owner, batch([match(at(1)), match(at(2)), match(at(3))]))
+      assert.deepStrictEqual(yield* storage.undelivered("net", "log", all), [rows[1]!])
+      const again = yield* storage.commitBatch(owner, batch([match(at(1)), match(at(2)), match(at(3))]))
       assert.deepStrictEqual(
         again.rows.map(({ matchId }) => matchId),
         ["m-3-0"],
@@ -64,7 +64,7 @@ export const pruning = (test: Test): void => {
   test("removes a row that was delivered after others of its age were pruned", () =>
     Effect.gen(function* () {
       const { storage, owner } = yield* started()
-      const { rows } = yield* storage.mint(owner, batch([match(at(1)), match(at(2))]))
+      const { rows } = yield* storage.commitBatch(owner, batch([match(at(1)), match(at(2))]))
       yield* deliveredRange(owner, 3, 30)
       yield* prune(owner, 1, 3)
       yield* storage.settle(owner, {
@@ -72,7 +72,7 @@ export const pruning = (test: Test): void => {
         offered: [],
       })
       yield* prune(owner, 1, 3)
-      const again = yield* storage.mint(owner, batch([match(at(1)), match(at(2))]))
+      const again = yield* storage.commitBatch(owner, batch([match(at(1)), match(at(2))]))
       assert.lengthOf(again.rows, 2)
     }))
 
@@ -87,7 +87,7 @@ export const pruning = (test: Test): void => {
     Effect.gen(function* () {
       const { storage, owner } = yield* started()
       const anchors = [1, 5, 15, 25, 30].map((primary) => ({ primary, hash: `a${primary}` }))
-      yield* storage.mint(owner, batch([], { upTo: at(30), checkpoint: at(30), anchors }))
+      yield* storage.commitBatch(owner, batch([], { upTo: at(30), checkpoint: at(30), anchors }))
       yield* prune(owner, 1)
       assert.deepStrictEqual(
         (yield* storage.anchors("net", 100, 10)).map(({ primary }) => primary),

@@ -15,14 +15,14 @@ const record = (value: string, primary: number, secondary = 0, key = "a"): Sourc
 export const records = (test: Test): void => {
   const kept = (id = "net") => Effect.flatMap(Storage, (storage) => storage.records(id, { after: null, limit: 1000 }))
   const keep = (owner: Owner, list: ReadonlyArray<SourceRecord>, upTo = at(50)) =>
-    Effect.flatMap(Storage, (storage) => storage.mint(owner, batch([], { upTo, records: list })))
+    Effect.flatMap(Storage, (storage) => storage.commitBatch(owner, batch([], { upTo, records: list })))
 
   test("what a source records with a batch is given back in the order of its keys, a page at a time", () =>
     Effect.gen(function* () {
       const { storage, owner } = yield* started()
       const other = yield* started("other")
       const list = [record("y", 2), record("x", 3, 7), record("x", 1, 0, "A"), record("'é\\", -1, 2_147_483_647, "b")]
-      yield* storage.mint(owner, batch([match(at(9))], { records: list }))
+      yield* storage.commitBatch(owner, batch([match(at(9))], { records: list }))
       yield* keep(other.owner, [record("z", 1)])
       const sorted = [list[2]!, list[1]!, list[0]!, list[3]!]
       assert.deepStrictEqual(yield* kept(), sorted)
@@ -38,16 +38,16 @@ export const records = (test: Test): void => {
       yield* keep(owner, [record("x", 1), record("y", 1), record("z", 1), record("x", 1, 0, "b")])
       yield* keep(owner, [record("x", 4), record("x", 5)])
       const forget = [{ key: "a", value: "y" }, record("z", 1), { key: "c", value: "x" }]
-      yield* storage.mint(owner, batch([], { upTo: at(60), forget, records: [record("z", 6)] }))
+      yield* storage.commitBatch(owner, batch([], { upTo: at(60), forget, records: [record("z", 6)] }))
       assert.deepStrictEqual(yield* kept(), [record("x", 5), record("z", 6), record("x", 1, 0, "b")])
     }))
 
   test("what comes with a late find is kept if its hash is the recorded one", () =>
     Effect.gen(function* () {
       const { storage, owner } = yield* started()
-      yield* storage.mint(owner, batch([], { upTo: at(9), anchors: [{ primary: 5, hash: "five" }] }))
+      yield* storage.commitBatch(owner, batch([], { upTo: at(9), anchors: [{ primary: 5, hash: "five" }] }))
       const proven = [record("x", 4), record("y", 5)]
-      yield* storage.mintLate(
+      yield* storage.commitLate(
         owner,
         late([], {
           anchors: [{ primary: 4, hash: "four" }],

@@ -43,7 +43,7 @@ export const resources = (test: Test): void => {
       const { storage, owner } = yield* started()
       yield* storage.change({ putMonitors: [monitor("m"), monitor("elsewhere", { network: "other" })] })
       const effective = [{ monitor: "m", matchRevision: "r1", from: at(4) }]
-      yield* storage.mint(owner, batch([], { upTo: at(5), effective }))
+      yield* storage.commitBatch(owner, batch([], { upTo: at(5), effective }))
       yield* storage.change({ putMonitors: [monitor("m", {}, { effectiveFrom: at(8) })] })
       assert.deepStrictEqual(yield* storage.monitorProgress([owner.network, "unknown"]), [
         { id: "m", matchRevision: "r1", effectiveFrom: at(4) },
@@ -175,8 +175,8 @@ export const resources = (test: Test): void => {
       const other = yield* started("other")
       yield* storage.change({ putNetworks: [network("net"), network("other")], putMonitors: [monitor("transfers")] })
       const anchors = [{ primary: 1, hash: "one" }]
-      yield* storage.mint(owner, batch([match(at(1)), match(at(2))], { anchors }))
-      yield* storage.mint(other.owner, batch([match(at(1))]))
+      yield* storage.commitBatch(owner, batch([match(at(1)), match(at(2))], { anchors }))
+      yield* storage.commitBatch(other.owner, batch([match(at(1))]))
       yield* storage.pause(owner, true)
       yield* storage.invalidate(owner, { from: at(1), cause: "reorg" })
       yield* storage.change({
@@ -187,14 +187,14 @@ export const resources = (test: Test): void => {
 
       assert.isNull(yield* storage.pipeline("net"))
       assert.isNull(yield* storage.invalidation("net"))
-      assert.deepStrictEqual(yield* storage.owedSinks("net"), [])
+      assert.deepStrictEqual(yield* storage.sinksWithBacklog("net"), [])
       assert.deepStrictEqual(yield* storage.anchors("net", 9, 9), [])
       assert.deepStrictEqual(yield* storage.feedPage({ network: "net", ...everything }), [])
       assert.deepStrictEqual(
         (yield* storage.feedStates()).map((state) => state.network),
         ["other"],
       )
-      const stale = yield* Effect.flip(storage.mint(owner, batch([match(at(3))])))
+      const stale = yield* Effect.flip(storage.commitBatch(owner, batch([match(at(3))])))
       assert.instanceOf(stale, NotOwner)
 
       // A process that has not heard of the deletion must not bring it back.
@@ -211,16 +211,16 @@ export const resources = (test: Test): void => {
         paused: false,
       })
       yield* storage.begin(next, at(0))
-      const committed = yield* storage.mint(next, batch([match(at(1))]))
+      const committed = yield* storage.commitBatch(next, batch([match(at(1))]))
       assert.deepInclude(committed, { published: 1, feedPosition: 4 })
-      assert.lengthOf(yield* storage.owed("other", "log", all), 0)
+      assert.lengthOf(yield* storage.undelivered("other", "log", all), 0)
     }))
 
   test("a deleted sink or monitor owes nothing any more and has no dead letters", () =>
     Effect.gen(function* () {
       const { storage, owner } = yield* started()
       const sinks = ["log", "alerts"]
-      const { rows } = yield* storage.mint(
+      const { rows } = yield* storage.commitBatch(
         owner,
         batch([match(at(1), { sinks }), match(at(2), { sinks }), match(at(3), { monitor: "mints", sinks })]),
       )
@@ -229,10 +229,20 @@ export const resources = (test: Test): void => {
         offered: [rows[2]!.seq],
       })
       yield* storage.change({ deleteSinks: ["log"], discard: [{ sink: "log" }] })
-      assert.deepStrictEqual(yield* storage.debts({ sink: "log" }), { owed: 0, unconfirmed: 0, dead: 0, actions: 0 })
-      assert.deepStrictEqual(yield* storage.owedSinks("net"), ["alerts"])
+      assert.deepStrictEqual(yield* storage.countBacklog({ sink: "log" }), {
+        undelivered: 0,
+        unconfirmed: 0,
+        dead: 0,
+        actions: 0,
+      })
+      assert.deepStrictEqual(yield* storage.sinksWithBacklog("net"), ["alerts"])
       yield* storage.change({ deleteMonitors: ["mints"], discard: [{ monitor: "mints" }] })
-      assert.deepStrictEqual(yield* storage.debts({ network: "net" }), { owed: 2, unconfirmed: 0, dead: 0, actions: 0 })
+      assert.deepStrictEqual(yield* storage.countBacklog({ network: "net" }), {
+        undelivered: 2,
+        unconfirmed: 0,
+        dead: 0,
+        actions: 0,
+      })
       yield* storage.settle(owner, {
         outcomes: [{ seq: rows[2]!.seq, state: "dead", attempts: 2, reason: "too late" }],
         offered: [],

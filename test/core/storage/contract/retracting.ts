@@ -40,7 +40,7 @@ export const retracting = (test: Test): void => {
       const [step] = yield* retractAll(owner)
       assert.deepInclude(step, { matches: 2, published: 2 })
       assert.deepStrictEqual(
-        ids(yield* storage.owed("net", "log", all)),
+        ids(yield* storage.undelivered("net", "log", all)),
         [6, 7, 8, 9, 4, 5].map((n) => `m-${n}-0`),
       )
     }))
@@ -53,7 +53,7 @@ export const retracting = (test: Test): void => {
       yield* storage.invalidate(owner, reorg(1))
       yield* retractAll(owner)
       assert.deepInclude(yield* storage.retract(owner, 10), { matches: 0, done: true, published: 0 })
-      assert.lengthOf(yield* storage.owed("net", "log", all), 2)
+      assert.lengthOf(yield* storage.undelivered("net", "log", all), 2)
     }))
 
   test("only what lies behind the proven point ends, and only of that network", () =>
@@ -62,14 +62,14 @@ export const retracting = (test: Test): void => {
       const other = yield* started("other")
       const cursors = [at(4, 9), at(5), at(5, 1), at(5, 2), at(6)]
       for (const one of [owner, other.owner]) {
-        const { rows } = yield* storage.mint(one, batch(cursors.map((cursor) => match(cursor))))
+        const { rows } = yield* storage.commitBatch(one, batch(cursors.map((cursor) => match(cursor))))
         yield* settleAll(one, rows)
       }
       yield* storage.invalidate(owner, reorg(5, 1))
       const [step] = yield* retractAll(owner)
       assert.deepInclude(step, { matches: 2, done: true })
-      assert.deepStrictEqual(ids(yield* storage.owed("net", "log", all)), ["m-5-2", "m-6-0"])
-      assert.deepStrictEqual(yield* storage.owed("other", "log", all), [])
+      assert.deepStrictEqual(ids(yield* storage.undelivered("net", "log", all)), ["m-5-2", "m-6-0"])
+      assert.deepStrictEqual(yield* storage.undelivered("other", "log", all), [])
     }))
 
   test("a receiver hears of the retraction when it may have heard of the match", () =>
@@ -77,7 +77,7 @@ export const retracting = (test: Test): void => {
       const { storage, owner } = yield* started()
       const sinks = ["pending", "offered", "delivered", "dead", "discarded", "cancelled"]
       yield* storage.change({ putSinks: sinks.map(sink) })
-      const { rows } = yield* storage.mint(
+      const { rows } = yield* storage.commitBatch(
         owner,
         batch([match(at(1), { sinks })], { offer: new Map([["offered", 1]]), checkpoint: at(0) }),
       )
@@ -90,14 +90,19 @@ export const retracting = (test: Test): void => {
       yield* retractAll(owner)
 
       const heard = ["dead", "delivered", "discarded", "offered"]
-      assert.deepStrictEqual(yield* storage.owedSinks("net"), heard)
-      assert.deepStrictEqual(yield* storage.debts({ network: "net" }), { owed: 4, unconfirmed: 0, dead: 1, actions: 0 })
+      assert.deepStrictEqual(yield* storage.sinksWithBacklog("net"), heard)
+      assert.deepStrictEqual(yield* storage.countBacklog({ network: "net" }), {
+        undelivered: 4,
+        unconfirmed: 0,
+        dead: 1,
+        actions: 0,
+      })
       assert.deepStrictEqual(yield* storage.openSlots("net"), [])
       const newest = Math.max(...rows.map(({ seq }) => seq))
       for (const name of heard) {
-        const [row, ...more] = yield* storage.owed("net", name, all)
-        assert.deepStrictEqual(yield* storage.owed("net", name, { ...all, kind: "retracted" }), [row!])
-        assert.deepStrictEqual(yield* storage.owed("net", name, { ...all, kind: "match" }), [])
+        const [row, ...more] = yield* storage.undelivered("net", name, all)
+        assert.deepStrictEqual(yield* storage.undelivered("net", name, { ...all, kind: "retracted" }), [row!])
+        assert.deepStrictEqual(yield* storage.undelivered("net", name, { ...all, kind: "match" }), [])
         assert.lengthOf(more, 0)
         assert.isAbove(row!.seq, newest)
         assert.deepStrictEqual(row, {
@@ -138,13 +143,16 @@ export const retracting = (test: Test): void => {
           alert: { status, key: "", since: 1, id: "f" },
         }),
       )
-      const { rows } = yield* storage.mint(owner, batch(payloads.map((payload, i) => match(at(i + 1), { payload }))))
+      const { rows } = yield* storage.commitBatch(
+        owner,
+        batch(payloads.map((payload, i) => match(at(i + 1), { payload }))),
+      )
       yield* settleAll(owner, rows)
       yield* storage.invalidate(owner, reorg(0))
       yield* retractAll(owner)
-      const owed = yield* storage.owed("net", "log", all)
+      const undelivered = yield* storage.undelivered("net", "log", all)
       assert.deepStrictEqual(
-        owed.map(({ payload }) => payload),
+        undelivered.map(({ payload }) => payload),
         ["", payloads[1]],
       )
     }))
@@ -156,12 +164,12 @@ export const retracting = (test: Test): void => {
       yield* TestClock.setTime(7000)
       yield* storage.invalidate(owner, reorg(0))
       yield* retractAll(owner)
-      const rows = yield* storage.owed("net", "log", all)
+      const rows = yield* storage.undelivered("net", "log", all)
       yield* storage.settle(owner, { outcomes: [], offered: [rows[0]!.seq] })
-      assert.strictEqual((yield* storage.owed("net", "log", all))[0]!.state, "offered")
+      assert.strictEqual((yield* storage.undelivered("net", "log", all))[0]!.state, "offered")
       yield* settleAll(owner, rows.slice(0, 1))
       yield* settleAll(owner, rows.slice(1), "sink down")
-      assert.deepStrictEqual(yield* storage.owed("net", "log", all), [])
+      assert.deepStrictEqual(yield* storage.undelivered("net", "log", all), [])
       const letters = yield* storage.deadLetters({ network: "net" }, { after: 0, limit: 10 })
       assert.lengthOf(letters, 1)
       assert.deepInclude(letters[0], {
@@ -177,7 +185,7 @@ export const retracting = (test: Test): void => {
     Effect.gen(function* () {
       const { storage, owner } = yield* started()
       const failure = "permanent: predicate: no such field"
-      yield* storage.mint(owner, batch([match(at(1)), match(at(2), { failure }), match(at(3), { sinks: [] })]))
+      yield* storage.commitBatch(owner, batch([match(at(1)), match(at(2), { failure }), match(at(3), { sinks: [] })]))
       yield* storage.invalidate(owner, reorg(0))
       const [step] = yield* retractAll(owner)
       assert.deepStrictEqual(step, { matches: 3, done: true, feedPosition: 4, published: 2 })
@@ -190,7 +198,7 @@ export const retracting = (test: Test): void => {
         ],
       )
       assert.deepInclude((yield* storage.feedStates("net"))[0], { position: 4 })
-      assert.deepStrictEqual(kindsOf(yield* storage.owed("net", "log", all)), ["retracted m-2-0"])
+      assert.deepStrictEqual(kindsOf(yield* storage.undelivered("net", "log", all)), ["retracted m-2-0"])
     }))
 
   test("steps go in cursor order, however the matches were committed, and in each the rows in theirs", () =>
@@ -198,9 +206,9 @@ export const retracting = (test: Test): void => {
       const { storage, owner } = yield* started()
       const sinks = ["log", "alerts"]
       const committed = [
-        yield* storage.mint(owner, batch([4, 6].map((n) => match(at(n), { sinks })))),
-        yield* storage.mint(owner, batch([match(at(5), { id: "z", sinks }), match(at(5), { id: "a", sinks })])),
-        yield* storage.mintLate(
+        yield* storage.commitBatch(owner, batch([4, 6].map((n) => match(at(n), { sinks })))),
+        yield* storage.commitBatch(owner, batch([match(at(5), { id: "z", sinks }), match(at(5), { id: "a", sinks })])),
+        yield* storage.commitLate(
           owner,
           late([{ ...match(at(2), { sinks }), hash: "two" }], { anchors: [{ primary: 2, hash: "two" }] }),
         ),
@@ -223,10 +231,10 @@ export const retracting = (test: Test): void => {
       const inOrder = ["m-2-0", "m-4-0", "z", "a", "m-6-0"]
       const items = yield* storage.feedPage({ network: "net", ...everything, kinds: ["retracted"] })
       assert.deepStrictEqual(ids(items), inOrder)
-      const owed = yield* Effect.forEach(sinks, (name) => storage.owed("net", name, all))
-      for (const rows of owed) assert.deepStrictEqual(ids(rows), inOrder)
+      const undelivered = yield* Effect.forEach(sinks, (name) => storage.undelivered("net", name, all))
+      for (const rows of undelivered) assert.deepStrictEqual(ids(rows), inOrder)
       assert.deepStrictEqual(
-        owed
+        undelivered
           .flat()
           .toSorted((a, b) => a.seq - b.seq)
           .map(({ sink: name }) => name),
@@ -248,7 +256,7 @@ export const retracting = (test: Test): void => {
       )
       assert.deepInclude(yield* storage.invalidation("net"), { retracted: true })
       assert.deepStrictEqual(
-        ids(yield* storage.owed("net", "log", all)),
+        ids(yield* storage.undelivered("net", "log", all)),
         range(3, 10).map((n) => `m-${n}-0`),
       )
     }))
@@ -259,7 +267,7 @@ export const retracting = (test: Test): void => {
       yield* deliveredRange(owner, 10, 20)
       yield* storage.invalidate(owner, reorg(2))
       yield* storage.retract(owner, 5)
-      yield* storage.mintLate(
+      yield* storage.commitLate(
         owner,
         late([{ ...match(at(5)), hash: "five" }], { anchors: [{ primary: 5, hash: "five" }] }),
       )
@@ -280,9 +288,9 @@ export const retracting = (test: Test): void => {
         yield* storage.invalidate(owner, reorg(1))
         assert.lengthOf(yield* retractAll(owner, 2), 3)
         yield* storage.rewind(owner, 1000)
-        const owed = yield* storage.owed("net", "log", all)
+        const undelivered = yield* storage.undelivered("net", "log", all)
         assert.deepStrictEqual(
-          owed.slice(-5).map((row) => [row.matchId, row.life]),
+          undelivered.slice(-5).map((row) => [row.matchId, row.life]),
           range(2, 6).map((n) => [`m-${n}-0`, life]),
         )
       }
@@ -294,12 +302,12 @@ export const retracting = (test: Test): void => {
       yield* deliveredRange(owner, 1, 10)
       yield* storage.invalidate(owner, reorg(4))
       yield* retractAll(owner)
-      const first = yield* storage.owed("net", "log", all)
+      const first = yield* storage.undelivered("net", "log", all)
       yield* settleAll(owner, first.slice(0, 1))
       yield* settleAll(owner, first.slice(1), "sink down")
       yield* storage.rewind(owner, 1000)
       yield* deliveredRange(owner, 5, 7)
-      const { rows } = yield* storage.mint(owner, batch([match(at(8)), match(at(9))]))
+      const { rows } = yield* storage.commitBatch(owner, batch([match(at(8)), match(at(9))]))
       yield* settleAll(owner, rows, "dead match")
 
       yield* storage.invalidate(owner, reorg(5))
@@ -314,12 +322,12 @@ export const retracting = (test: Test): void => {
           [0, 0, true],
         ],
       )
-      const owed = yield* storage.owed("net", "log", all)
+      const undelivered = yield* storage.undelivered("net", "log", all)
       assert.deepStrictEqual(
-        owed.map(({ matchId, life }) => [matchId, life]),
+        undelivered.map(({ matchId, life }) => [matchId, life]),
         [...range(6, 10).map((n) => [`m-${n}-0`, 1]), ...range(6, 9).map((n) => [`m-${n}-0`, 2])],
       )
-      assert.deepStrictEqual(owed.slice(0, 5), first.slice(1))
+      assert.deepStrictEqual(undelivered.slice(0, 5), first.slice(1))
       const letters = yield* storage.deadLetters({ network: "net" }, { after: 0, limit: 10 })
       assert.deepStrictEqual(
         letters.map(({ kind, matchId }) => [kind, matchId]),
@@ -328,7 +336,7 @@ export const retracting = (test: Test): void => {
           ["match", "m-9-0"],
         ],
       )
-      yield* settleAll(owner, owed, "down again")
-      assert.strictEqual(yield* storage.deadLetterCount({ network: "net" }), 2 + owed.length)
+      yield* settleAll(owner, undelivered, "down again")
+      assert.strictEqual(yield* storage.deadLetterCount({ network: "net" }), 2 + undelivered.length)
     }))
 }

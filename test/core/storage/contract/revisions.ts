@@ -11,7 +11,7 @@ const makeRevisedNetwork = Effect.gen(function* () {
       putMonitors: [monitor("transfers", { title, sinks }, { revision: `${title} ${sinks}`, matchRevision })],
     })
   const keptAfterPruning = Effect.fnUntraced(function* (checkpoint: number, feedRetention: number) {
-    yield* storage.mint(owner, batch([], { upTo: endOf(checkpoint), checkpoint: endOf(checkpoint) }))
+    yield* storage.commitBatch(owner, batch([], { upTo: endOf(checkpoint), checkpoint: endOf(checkpoint) }))
     while (yield* storage.prune(owner, { journalDepth: 0, feedRetention, actionRetention: 0, limit: 500 }));
     const definitions = yield* Effect.forEach(yield* storage.formerRevisions(), (one) => storage.formerDefinition(one))
     return definitions.map((definition) => definition!.title)
@@ -24,7 +24,7 @@ export const revisions = (test: Test): void => {
     Effect.gen(function* () {
       const { storage, owner, put, keptAfterPruning } = yield* makeRevisedNetwork
       yield* put("dead letter")
-      const { rows } = yield* storage.mint(owner, batch([match(at(1))]))
+      const { rows } = yield* storage.commitBatch(owner, batch([match(at(1))]))
       yield* settleAll(owner, rows, "gone")
       yield* put("idle")
       yield* put("old")

@@ -15,7 +15,7 @@ export const rewinding = (test: Test): void => {
     Effect.gen(function* () {
       const { storage, owner } = yield* started()
       yield* deliveredRange(owner, 1, 9)
-      yield* storage.mint(owner, batch([], { upTo: at(20) }))
+      yield* storage.commitBatch(owner, batch([], { upTo: at(20) }))
       yield* TestClock.setTime(9000)
       assert.deepStrictEqual(yield* rollBack(owner, at(5, 7)), { to: at(5, 7), moved: true, gap: null })
       assert.deepInclude(yield* storage.pipeline("net"), {
@@ -25,7 +25,7 @@ export const rewinding = (test: Test): void => {
         start: at(0),
       })
       assert.isNull(yield* storage.invalidation("net"))
-      yield* storage.mint(owner, batch([], { upTo: at(7), checkpoint: at(6) }))
+      yield* storage.commitBatch(owner, batch([], { upTo: at(7), checkpoint: at(6) }))
       assert.deepInclude(yield* storage.pipeline("net"), { committed: at(7), checkpoint: at(6) })
     }))
 
@@ -34,7 +34,7 @@ export const rewinding = (test: Test): void => {
       const { storage, owner } = yield* started()
       yield* deliveredRange(owner, 1, 9)
       const before = yield* storage.pipeline("net")
-      yield* storage.mint(owner, batch([], { upTo: at(20), anchors: [{ primary: 20, hash: "twenty" }] }))
+      yield* storage.commitBatch(owner, batch([], { upTo: at(20), anchors: [{ primary: 20, hash: "twenty" }] }))
       yield* TestClock.setTime(9000)
       assert.deepStrictEqual(yield* rollBack(owner, at(12)), { to: at(12), moved: false, gap: null })
       assert.deepStrictEqual(yield* storage.pipeline("net"), { ...before!, committed: at(12) })
@@ -50,7 +50,7 @@ export const rewinding = (test: Test): void => {
       const other = yield* started("other")
       const anchors = [3, 5, 6, 8].map((primary) => ({ primary, hash: `a${primary}` }))
       for (const one of [owner, other.owner]) {
-        yield* storage.mint(one, batch([], { upTo: at(9), checkpoint: at(9), anchors }))
+        yield* storage.commitBatch(one, batch([], { upTo: at(9), checkpoint: at(9), anchors }))
       }
       yield* rollBack(owner, at(5))
       assert.deepStrictEqual(
@@ -72,7 +72,7 @@ export const rewinding = (test: Test): void => {
           monitor("new"),
         ],
       })
-      yield* storage.mint(owner, batch([], { upTo: at(9), checkpoint: at(9) }))
+      yield* storage.commitBatch(owner, batch([], { upTo: at(9), checkpoint: at(9) }))
       yield* rollBack(owner, at(5, 2))
       assert.deepStrictEqual(
         (yield* storage.resources).monitors.map(({ definition, effectiveFrom }) => [definition.id, effectiveFrom]),
@@ -126,7 +126,10 @@ export const rewinding = (test: Test): void => {
       const storage = yield* Storage
       const owner = yield* claim(storage)
       yield* storage.begin(owner, at(50, 2))
-      yield* storage.mint(owner, batch([match(at(60))], { checkpoint: at(55), anchors: [{ primary: 49, hash: "a" }] }))
+      yield* storage.commitBatch(
+        owner,
+        batch([match(at(60))], { checkpoint: at(55), anchors: [{ primary: 49, hash: "a" }] }),
+      )
       assert.deepStrictEqual(yield* rollBack(owner, at(40)), { to: at(50, 2), moved: true, gap: null })
       assert.deepInclude(yield* storage.pipeline("net"), {
         committed: at(50, 2),
@@ -152,7 +155,7 @@ export const rewinding = (test: Test): void => {
     Effect.gen(function* () {
       const storage = yield* Storage
       const owner = yield* claim(storage)
-      const { rows } = yield* storage.mint(owner, batch(matches))
+      const { rows } = yield* storage.commitBatch(owner, batch(matches))
       return rows.map(({ matchId, life }) => [matchId, life])
     })
 
@@ -191,7 +194,7 @@ export const rewinding = (test: Test): void => {
       yield* deliveredRange(owner, 1, 30)
       while (yield* storage.prune(owner, { journalDepth: 10, feedRetention: 1, actionRetention: 0, limit: 1000 }));
       yield* rollBack(owner, at(5), 10)
-      yield* storage.mint(owner, batch([], { upTo: at(17), checkpoint: at(17) }))
+      yield* storage.commitBatch(owner, batch([], { upTo: at(17), checkpoint: at(17) }))
       assert.deepInclude(yield* rollBack(owner, at(6), 10), { gap: 30 })
       assert.deepStrictEqual(yield* lives([match(at(7)), match(at(15))]), [
         ["m-7-0", 3],
@@ -209,6 +212,6 @@ export const rewinding = (test: Test): void => {
       const next = yield* claim(storage)
       yield* storage.begin(next, at(3))
       assert.deepStrictEqual(yield* lives([match(at(6))]), [["m-6-0", 1]])
-      assert.lengthOf(yield* storage.owed("net", "log", all), 1)
+      assert.lengthOf(yield* storage.undelivered("net", "log", all), 1)
     }))
 }

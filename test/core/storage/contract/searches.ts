@@ -56,7 +56,7 @@ export const searches = (test: Test): void => {
       const all = Array.from({ length: 17_000 }, (_, i) =>
         match(at(i + 1), { id: `${i + 1}-m`, monitor: monitorAt(i + 1), time: timeAt(i + 1), sinks: [] }),
       )
-      yield* storage.mint(owner, batch(all))
+      yield* storage.commitBatch(owner, batch(all))
       yield* rollBack(owner, at(16_950))
       const filters: ReadonlyArray<MatchFilter> = [
         { since: 16_940 },
@@ -116,7 +116,7 @@ export const searches = (test: Test): void => {
         const payload = JSON.stringify({ id, event: eventAt(n) })
         return match(at(n), { id, monitor: monitorAt(n), time: n, sinks: [], payload })
       })
-      yield* storage.mint(owner, batch(all))
+      yield* storage.commitBatch(owner, batch(all))
       yield* rollBack(owner, at(4450))
       const cases: ReadonlyArray<readonly [MatchFilter, ReadonlyArray<number>]> = [
         [{ includeRetracted: true }, hits],
@@ -142,7 +142,7 @@ export const searches = (test: Test): void => {
     Effect.gen(function* () {
       for (const [id, times] of Object.entries({ a: [1, 4, 5, 9], b: [2, 3, 8], c: [6, 7], empty: [] })) {
         const { storage, owner } = yield* started(id)
-        yield* storage.mint(owner, batch(times.map((time) => match(at(time), { id: `${time}`, time }))))
+        yield* storage.commitBatch(owner, batch(times.map((time) => match(at(time), { id: `${time}`, time }))))
       }
       const read = (request: Parameters<typeof matchesPage>[0]) =>
         Effect.map(matchesPage(request, monitors), (page) => idsOf(page).join(""))
@@ -164,17 +164,17 @@ export const searches = (test: Test): void => {
     Effect.gen(function* () {
       const [a, b] = [yield* started("a"), yield* started("b")]
       const timed = (time: number) => match(at(time), { id: `${time}`, time })
-      yield* b.storage.mint(b.owner, batch([4, 5, 6].map(timed)))
-      yield* a.storage.mint(a.owner, batch([7, 8].map(timed), { anchors: [{ primary: 1, hash: "one" }] }))
-      yield* a.storage.mintLate(a.owner, late([{ ...timed(1), hash: "one" }]))
-      yield* b.storage.mint(b.owner, batch([timed(9)]))
+      yield* b.storage.commitBatch(b.owner, batch([4, 5, 6].map(timed)))
+      yield* a.storage.commitBatch(a.owner, batch([7, 8].map(timed), { anchors: [{ primary: 1, hash: "one" }] }))
+      yield* a.storage.commitLate(a.owner, late([{ ...timed(1), hash: "one" }]))
+      yield* b.storage.commitBatch(b.owner, batch([timed(9)]))
       assert.deepStrictEqual(idsOf(yield* matchesPage({ last: 4 }, monitors)), ["7", "8", "1", "9"])
     }))
 
   test("a match whose later life may be pruned is not reported as retracted", () =>
     Effect.gen(function* () {
       const { storage, owner } = yield* started()
-      const commit = Effect.map(storage.mint(owner, batch([match(at(1))])), ({ rows }) => rows)
+      const commit = Effect.map(storage.commitBatch(owner, batch([match(at(1))])), ({ rows }) => rows)
       // The dead letter keeps the row of the first life.
       yield* settleAll(owner, yield* commit, "permanent: no")
       yield* rollBack(owner, at(0))
@@ -192,7 +192,7 @@ export const searches = (test: Test): void => {
       const { storage, owner } = yield* started()
       assert.deepStrictEqual(yield* matchHistory(), [{ network: "net", since: null, trimmed: false }])
       const all = [1, 2, 3, 4].map((n) => match(at(n), { time: n * 1000, sinks: [] }))
-      yield* storage.mint(owner, { ...batch(all), upTo: at(9), checkpoint: at(9) })
+      yield* storage.commitBatch(owner, { ...batch(all), upTo: at(9), checkpoint: at(9) })
       assert.deepStrictEqual(yield* matchHistory(), [{ network: "net", since: 1000, trimmed: false }])
       while (yield* storage.prune(owner, { journalDepth: 0, feedRetention: 2, actionRetention: 0, limit: 100 }));
       assert.deepStrictEqual(yield* matchHistory("net"), [{ network: "net", since: 3000, trimmed: true }])
@@ -201,7 +201,7 @@ export const searches = (test: Test): void => {
   test("a name with a NUL finds nothing", () =>
     Effect.gen(function* () {
       const { storage, owner } = yield* started()
-      yield* settleAll(owner, (yield* storage.mint(owner, batch([match(at(1))]))).rows, "permanent: no")
+      yield* settleAll(owner, (yield* storage.commitBatch(owner, batch([match(at(1))]))).rows, "permanent: no")
       for (const filter of [{ network: "net\0" }, { monitor: "transfers\0" }]) {
         assert.isEmpty((yield* matchesPage(filter, monitors)).items)
         assert.isEmpty((yield* alertsPage(filter)).items)
@@ -214,7 +214,7 @@ export const searches = (test: Test): void => {
     Effect.gen(function* () {
       const { storage, owner } = yield* started()
       const failed = match(at(1), { failure: "permanent: predicate: no such field", monitor: "other" })
-      const { rows } = yield* storage.mint(owner, batch([failed, ...[2, 3, 4].map((n) => match(at(n)))]))
+      const { rows } = yield* storage.commitBatch(owner, batch([failed, ...[2, 3, 4].map((n) => match(at(n)))]))
       for (const row of rows) yield* settleAll(owner, [row], `rate_limited: HTTP 429 from http://a:80: é ${row.seq}`)
       const groups = (filter = {}) =>
         Effect.map(storage.letterGroups(filter, 9), (all) =>
@@ -254,7 +254,7 @@ export const searches = (test: Test): void => {
         behind_retraction: (why: string) => letterReason.rate_limited(behindRetraction(why)),
       })
       const reasons = writers.flatMap(([, write]) => [write("HTTP 500: one body"), write("HTTP 500: another")])
-      const { rows } = yield* storage.mint(owner, batch(reasons.map((_, i) => match(at(i + 1)))))
+      const { rows } = yield* storage.commitBatch(owner, batch(reasons.map((_, i) => match(at(i + 1)))))
       for (const [i, row] of rows.entries()) yield* settleAll(owner, [row], reasons[i]!)
       assert.sameDeepMembers(
         (yield* storage.letterGroups({}, 99)).map(({ count, summary, reason }) => [
@@ -274,7 +274,7 @@ export const searches = (test: Test): void => {
       )
       const put = [firing(low!.id, "b", 5), firing(low!.id, "a", 5), firing(high!.id, "c", 4)]
       const waiting = { ...firing(high!.id, "d", 3), firing: null }
-      yield* storage.mint(owner, batch([], { upTo: at(9), states: { put: [...put, waiting], remove: [] } }))
+      yield* storage.commitBatch(owner, batch([], { upTo: at(9), states: { put: [...put, waiting], remove: [] } }))
       const keysOf = Effect.fnUntraced(function* (filter: { network?: string; monitor?: string }) {
         const keys: Array<string> = []
         for (let after: string | null = null, more = true; more;) {
@@ -303,7 +303,7 @@ export const searches = (test: Test): void => {
         return { ...state, firing: { ...state.firing!, alert: { ...state.firing!.alert, ...level }, event } }
       }
       const put = [stateOf('"severity":"critical"', 1), stateOf('"event":', 2, { severity: "critical" })]
-      yield* storage.mint(owner, batch([], { upTo: at(9), states: { put, remove: [] } }))
+      yield* storage.commitBatch(owner, batch([], { upTo: at(9), states: { put, remove: [] } }))
       const [found] = yield* storage.criticalAlerts("m", 1)
       assert.strictEqual(found?.alert.key, '"event":')
     }))

@@ -9,7 +9,7 @@ export const settling = (test: Test): void => {
   test("an outcome ends what is owed, and only that", () =>
     Effect.gen(function* () {
       const { storage, owner } = yield* started()
-      const { rows } = yield* storage.mint(owner, batch([1, 2, 3].map((n) => match(at(n)))))
+      const { rows } = yield* storage.commitBatch(owner, batch([1, 2, 3].map((n) => match(at(n)))))
       const [one, two, three] = rows.map(({ seq }) => seq) as [number, number, number]
       yield* storage.settle(owner, {
         outcomes: [
@@ -19,7 +19,7 @@ export const settling = (test: Test): void => {
         offered: [one, two, three],
       })
       assert.deepStrictEqual(
-        (yield* storage.owed("net", "log", all)).map(({ seq, state }) => [seq, state]),
+        (yield* storage.undelivered("net", "log", all)).map(({ seq, state }) => [seq, state]),
         [[three, "offered"]],
       )
       yield* storage.settle(owner, {
@@ -45,7 +45,7 @@ export const settling = (test: Test): void => {
         ...match(at(i + 1)),
         payload: JSON.stringify({ text: `"\\ü😀${i}` }),
       }))
-      const { rows } = yield* storage.mint(owner, batch(matches))
+      const { rows } = yield* storage.commitBatch(owner, batch(matches))
       const left = rows.filter((_, i) => i % 4 === 2)
       const outcomes = rows
         .filter((row) => !left.includes(row))
@@ -53,13 +53,13 @@ export const settling = (test: Test): void => {
       yield* storage.settle(owner, { outcomes, offered: [] })
       const shown = (some: typeof rows) =>
         some.map(({ seq, matchId, cursor, payload }) => [seq, matchId, cursor, payload])
-      assert.deepStrictEqual(shown(yield* storage.owed("net", "log", all)), shown(left))
+      assert.deepStrictEqual(shown(yield* storage.undelivered("net", "log", all)), shown(left))
     }))
 
   test("failed attempts at what stays owed are counted on; those at what has ended are not", () =>
     Effect.gen(function* () {
       const { storage, owner } = yield* started()
-      const { rows } = yield* storage.mint(owner, batch([1, 2].map((n) => match(at(n)))))
+      const { rows } = yield* storage.commitBatch(owner, batch([1, 2].map((n) => match(at(n)))))
       const [one, two] = rows.map(({ seq }) => seq) as [number, number]
       yield* storage.settle(owner, {
         outcomes: [{ seq: two, state: "dead", attempts: 8, reason: "transient: 503" }],
@@ -67,8 +67,8 @@ export const settling = (test: Test): void => {
       })
       const tried = [one, two].map((seq) => ({ seq, attempts: 3 }))
       yield* storage.settle(owner, { outcomes: [], offered: [], tried })
-      const [owed] = yield* storage.owed("net", "log", all)
-      assert.deepStrictEqual([owed?.seq, owed?.state, owed?.attempts], [one, "offered", 3])
+      const [undelivered] = yield* storage.undelivered("net", "log", all)
+      assert.deepStrictEqual([undelivered?.seq, undelivered?.state, undelivered?.attempts], [one, "offered", 3])
       const [letter] = yield* storage.deadLetters({ network: "net" }, { after: 0, limit: 10 })
       assert.strictEqual(letter?.attempts, 8)
     }))
@@ -77,14 +77,14 @@ export const settling = (test: Test): void => {
     Effect.gen(function* () {
       const { storage, owner } = yield* started()
       const other = yield* started("other")
-      const { rows } = yield* storage.mint(owner, batch([match(at(1))]))
+      const { rows } = yield* storage.commitBatch(owner, batch([match(at(1))]))
       const seq = rows[0]!.seq
       yield* storage.settle(other.owner, {
         outcomes: [{ seq, state: "delivered", attempts: 1, reason: null }],
         offered: [seq],
         tried: [{ seq, attempts: 5 }],
       })
-      assert.deepStrictEqual(yield* storage.owed("net", "log", all), rows)
+      assert.deepStrictEqual(yield* storage.undelivered("net", "log", all), rows)
     }))
 
   test("undelivered rows come in pages and in order, for each sink and network alone", () =>
@@ -92,16 +92,16 @@ export const settling = (test: Test): void => {
       const { storage, owner } = yield* started()
       const other = yield* started("other")
       const sinks = ["log", "alerts"]
-      yield* storage.mint(owner, batch([1, 2, 3].map((n) => match(at(n), { sinks }))))
-      yield* storage.mint(other.owner, batch([match(at(1), { sinks: ["mail"] })]))
-      const first = yield* storage.owed("net", "alerts", { afterSeq: 0, limit: 2 })
-      const rest = yield* storage.owed("net", "alerts", { afterSeq: first[1]!.seq, limit: 2 })
+      yield* storage.commitBatch(owner, batch([1, 2, 3].map((n) => match(at(n), { sinks }))))
+      yield* storage.commitBatch(other.owner, batch([match(at(1), { sinks: ["mail"] })]))
+      const first = yield* storage.undelivered("net", "alerts", { afterSeq: 0, limit: 2 })
+      const rest = yield* storage.undelivered("net", "alerts", { afterSeq: first[1]!.seq, limit: 2 })
       assert.deepStrictEqual(
         [...first, ...rest].map(({ cursor }) => cursor.primary),
         [1, 2, 3],
       )
-      assert.deepStrictEqual(yield* storage.owedSinks("net"), ["alerts", "log"])
-      assert.deepStrictEqual(yield* storage.owedSinks("other"), ["mail"])
+      assert.deepStrictEqual(yield* storage.sinksWithBacklog("net"), ["alerts", "log"])
+      assert.deepStrictEqual(yield* storage.sinksWithBacklog("other"), ["mail"])
       assert.deepStrictEqual(yield* storage.openSlots("net"), [
         { cursor: at(1), rows: 2 },
         { cursor: at(2), rows: 2 },
@@ -109,35 +109,45 @@ export const settling = (test: Test): void => {
       ])
     }))
 
-  test("debts count undelivered and dead rows of a network, a monitor or a sink", () =>
+  test("countBacklog count undelivered and dead rows of a network, a monitor or a sink", () =>
     Effect.gen(function* () {
       const { storage, owner } = yield* started()
       const other = yield* started("other")
-      const { rows } = yield* storage.mint(
+      const { rows } = yield* storage.commitBatch(
         owner,
         batch([match(at(1), { sinks: ["log", "alerts"] }), match(at(2), { monitor: "mints" })]),
       )
-      yield* storage.mint(other.owner, batch([match(at(1), { sinks: ["alerts"], monitor: "mints" })]))
+      yield* storage.commitBatch(other.owner, batch([match(at(1), { sinks: ["alerts"], monitor: "mints" })]))
       yield* storage.settle(owner, {
         outcomes: [{ seq: rows[0]!.seq, state: "dead", attempts: 1, reason: "gone" }],
         offered: [],
       })
-      assert.deepStrictEqual(yield* storage.debts({ network: "net" }), { owed: 2, unconfirmed: 0, dead: 1, actions: 0 })
-      assert.deepStrictEqual(yield* storage.debts({ sink: "alerts" }), { owed: 2, unconfirmed: 0, dead: 0, actions: 0 })
-      assert.deepStrictEqual(yield* storage.debts({ monitor: "mints" }), {
-        owed: 2,
-        unconfirmed: 0,
-        dead: 0,
-        actions: 0,
-      })
-      assert.deepStrictEqual(yield* storage.debts({ monitor: "transfers", sink: "log" }), {
-        owed: 0,
+      assert.deepStrictEqual(yield* storage.countBacklog({ network: "net" }), {
+        undelivered: 2,
         unconfirmed: 0,
         dead: 1,
         actions: 0,
       })
-      assert.deepStrictEqual(yield* storage.debts({ network: "none" }), {
-        owed: 0,
+      assert.deepStrictEqual(yield* storage.countBacklog({ sink: "alerts" }), {
+        undelivered: 2,
+        unconfirmed: 0,
+        dead: 0,
+        actions: 0,
+      })
+      assert.deepStrictEqual(yield* storage.countBacklog({ monitor: "mints" }), {
+        undelivered: 2,
+        unconfirmed: 0,
+        dead: 0,
+        actions: 0,
+      })
+      assert.deepStrictEqual(yield* storage.countBacklog({ monitor: "transfers", sink: "log" }), {
+        undelivered: 0,
+        unconfirmed: 0,
+        dead: 1,
+        actions: 0,
+      })
+      assert.deepStrictEqual(yield* storage.countBacklog({ network: "none" }), {
+        undelivered: 0,
         unconfirmed: 0,
         dead: 0,
         actions: 0,
@@ -149,7 +159,7 @@ export const settling = (test: Test): void => {
       const { storage, owner } = yield* started()
       const sinks = ["log", "alerts"]
       yield* TestClock.setTime(1000)
-      const { rows } = yield* storage.mint(
+      const { rows } = yield* storage.commitBatch(
         owner,
         batch([match(at(1), { sinks }), match(at(2), { sinks, monitor: "mints" })]),
       )
@@ -199,9 +209,9 @@ export const settling = (test: Test): void => {
   test("rows are offered as digests, go over to others, and settle alone", () =>
     Effect.gen(function* () {
       const { storage, owner } = yield* started()
-      const { rows } = yield* storage.mint(owner, batch([1, 2, 3, 4, 5].map((n) => match(at(n)))))
+      const { rows } = yield* storage.commitBatch(owner, batch([1, 2, 3, 4, 5].map((n) => match(at(n)))))
       const [one, two, three, four, five] = rows.map(({ seq }) => seq) as [number, number, number, number, number]
-      const stored = Effect.map(storage.owed("net", "log", all), (found) =>
+      const stored = Effect.map(storage.undelivered("net", "log", all), (found) =>
         found.map(({ seq, state, digest }) => [seq, state, digest]),
       )
       yield* storage.settle(owner, {
@@ -236,7 +246,7 @@ export const settling = (test: Test): void => {
     Effect.gen(function* () {
       const { storage, owner } = yield* started()
       const matches = [match(at(1), { sinks: ["log", "kept"] })]
-      const { rows } = yield* storage.mint(owner, batch(matches, { durable: new Set(["kept"]) }))
+      const { rows } = yield* storage.commitBatch(owner, batch(matches, { durable: new Set(["kept"]) }))
       assert.deepStrictEqual(
         rows.map(({ sink, slot }) => [sink, slot]),
         [
@@ -244,7 +254,7 @@ export const settling = (test: Test): void => {
           ["kept", false],
         ],
       )
-      assert.deepStrictEqual(yield* storage.owed("net", "kept", all), [rows[1]!])
+      assert.deepStrictEqual(yield* storage.undelivered("net", "kept", all), [rows[1]!])
       assert.deepStrictEqual(yield* storage.openSlots("net"), [{ cursor: at(1), rows: 1 }])
     }))
 }

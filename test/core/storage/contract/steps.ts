@@ -42,7 +42,7 @@ export const deliveredRange = Effect.fnUntraced(function* (owner: Owner, from: n
   const storage = yield* Storage
   const matches = Array.from({ length: to - from + 1 }, (_, i) => match(at(from + i), { sinks }))
   const upTo = at(to, 2_147_483_647)
-  const { rows } = yield* storage.mint(owner, batch(matches, { upTo }))
+  const { rows } = yield* storage.commitBatch(owner, batch(matches, { upTo }))
   yield* settleAll(owner, rows)
   yield* storage.checkpoint(owner, upTo)
 })

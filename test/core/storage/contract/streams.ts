@@ -49,7 +49,7 @@ export const streams = (test: Test): void => {
         { primary: 5, hash: "five" },
       ]
       const effective = [{ monitor: "m", matchRevision: "r1", from: at(2) }]
-      yield* storage.mint(
+      yield* storage.commitBatch(
         owner,
         batch([match(at(3)), match(at(4))], { upTo: at(5), confirmedHead: 9, anchors, effective }),
       )
@@ -84,8 +84,8 @@ export const streams = (test: Test): void => {
     Effect.gen(function* () {
       const { storage, owner } = yield* started()
       const anchors = [2, 4, 6].map((primary) => ({ primary, hash: `h${primary}` }))
-      yield* storage.mint(owner, batch([match(at(3))], { upTo: at(9), anchors }))
-      yield* storage.mintLate(owner, late(anchors.map(({ primary, hash }) => ({ ...match(at(primary)), hash }))))
+      yield* storage.commitBatch(owner, batch([match(at(3))], { upTo: at(9), anchors }))
+      yield* storage.commitLate(owner, late(anchors.map(({ primary, hash }) => ({ ...match(at(primary)), hash }))))
       const blocksOf = (among: Parameters<typeof storage.lateMatches>[1]) =>
         Effect.map(storage.lateMatches("net", among), (found) => found.map(({ cursor }) => cursor.primary))
 
@@ -109,10 +109,10 @@ export const streams = (test: Test): void => {
     Effect.gen(function* () {
       const { storage, owner } = yield* started()
       yield* storage.change({ putNetworks: [network("net")] })
-      yield* storage.mint(owner, batch([match(at(1), { monitor: "pruned", sinks: [] })]))
+      yield* storage.commitBatch(owner, batch([match(at(1), { monitor: "pruned", sinks: [] })]))
       yield* deliveredRange(owner, 2, 30)
       assert.isAbove(yield* pruneAll(owner), 1)
-      yield* storage.mint(owner, batch([match(at(31), { monitor: "retracted" })]))
+      yield* storage.commitBatch(owner, batch([match(at(31), { monitor: "retracted" })]))
       yield* storage.invalidate(owner, { from: at(30), cause: "reorg" })
       yield* retractAll(owner)
       assert.isEmpty(yield* storage.deletedItems())

@@ -58,8 +58,8 @@ const storesMatches = (url: string, network: string) =>
     const storage = yield* Storage
     const owner = yield* storage.claim(network, lease())
     yield* storage.begin(owner, at(0))
-    yield* storage.mint(owner, batch([{ ...match(at(1)), id: network }]))
-    assert.lengthOf(yield* storage.owed(network, "log", { afterSeq: 0, limit: 10 }), 1)
+    yield* storage.commitBatch(owner, batch([{ ...match(at(1)), id: network }]))
+    assert.lengthOf(yield* storage.undelivered(network, "log", { afterSeq: 0, limit: 10 }), 1)
     const orm = yield* storage.orm({ entities: [], discovery: { warnWhenNoEntities: false } })
     assert.lengthOf(yield* Effect.promise(() => orm.em.getConnection().execute("select 1")), 1)
   }).pipe(Effect.scoped, Effect.provide(layerPostgres({ url })))

@@ -42,13 +42,13 @@ export default SinkPlugin.make({ name: "slow", config: Schema.Struct({}), make: 
         Effect.gen(function* () {
           const owner = yield* storage.claim("net", lease())
           yield* storage.begin(owner, at(0))
-          yield* storage.mint(owner, batch([match(at(1))]))
+          yield* storage.commitBatch(owner, batch([match(at(1))]))
           return owner
         }),
       )
       const next = yield* use(url, (storage) =>
         Effect.gen(function* () {
-          assert.lengthOf(yield* storage.owed("net", "log", { afterSeq: 0, limit: 10 }), 1)
+          assert.lengthOf(yield* storage.undelivered("net", "log", { afterSeq: 0, limit: 10 }), 1)
           return yield* storage.claim("net", lease())
         }),
       )
@@ -64,7 +64,7 @@ export default SinkPlugin.make({ name: "slow", config: Schema.Struct({}), make: 
           const owner = yield* storage.claim("net", lease())
           yield* storage.begin(owner, at(3))
           const failed = match(at(5), { failure: "permanent: predicate: no" })
-          yield* storage.mint(owner, batch([match(at(4)), failed], { checkpoint: at(4) }))
+          yield* storage.commitBatch(owner, batch([match(at(4)), failed], { checkpoint: at(4) }))
         }),
       )
       const older = `

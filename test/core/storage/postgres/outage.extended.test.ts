@@ -21,7 +21,7 @@ const started = Effect.fnUntraced(function* (storage: Service) {
   return owner
 })
 
-const owed = (storage: Service) => storage.owed("net", "log", { afterSeq: 0, limit: 10_000 })
+const undelivered = (storage: Service) => storage.undelivered("net", "log", { afterSeq: 0, limit: 10_000 })
 
 /** Repeats what may be repeated, as the engine does. */
 const persist = <A, E>(effect: Effect.Effect<A, E>) =>
@@ -40,7 +40,7 @@ describe("a database that goes away", () => {
           const acknowledged: Array<string> = []
           const failed: Array<StorageError> = []
           let n = 0
-          const commit = Effect.suspend(() => storage.mint(owner, batch([match(at(++n))]))).pipe(
+          const commit = Effect.suspend(() => storage.commitBatch(owner, batch([match(at(++n))]))).pipe(
             Effect.map(({ rows }) => void acknowledged.push(...rows.map(({ matchId }) => matchId))),
             Effect.catchTag("StorageError", (error) => Effect.as(Effect.sleep("20 millis"), void failed.push(error))),
           )
@@ -71,7 +71,7 @@ describe("a database that goes away", () => {
           yield* storage.change({ putSinks: [sink("log")] })
           for (const { retryable, reason } of failed)
             assert.strictEqual(retryable, !reason.includes("not known"), reason)
-          const stored = (yield* owed(storage)).map(({ matchId }) => matchId)
+          const stored = (yield* undelivered(storage)).map(({ matchId }) => matchId)
           assert.includeMembers(stored, acknowledged)
           assert.strictEqual(new Set(stored).size, stored.length)
         }),
@@ -93,7 +93,7 @@ describe("a database that goes away", () => {
             startImmediately: true,
           })
           let n = 0
-          const commit = Effect.suspend(() => persist(storage.mint(owner, batch([match(at(++n))]))))
+          const commit = Effect.suspend(() => persist(storage.commitBatch(owner, batch([match(at(++n))]))))
           yield* waitFor("it is told", Effect.andThen(commit, Deferred.isDone(told)), (done) => done)
         }),
       )
@@ -110,7 +110,7 @@ describe("a database that goes away", () => {
           yield* Effect.promise(() => postgres.server.freeze())
           const errors = yield* Effect.all(
             [
-              storage.mint(owner, batch([match(at(1))])),
+              storage.commitBatch(owner, batch([match(at(1))])),
               storage.settle(owner, { outcomes: [], offered: [1] }),
               storage.pipeline("net"),
               storage.resources,
@@ -119,7 +119,7 @@ describe("a database that goes away", () => {
             { concurrency: "unbounded" },
           ).pipe(Effect.timeout("25 seconds"), Effect.ensuring(Effect.sync(() => postgres.server.thaw())))
           for (const error of errors) assert.deepInclude(error, { _tag: "StorageError", retryable: true })
-          yield* persist(storage.mint(owner, batch([match(at(1))])))
+          yield* persist(storage.commitBatch(owner, batch([match(at(1))])))
         }),
       )
     }),
@@ -152,14 +152,14 @@ describe("a connection that is lost during a commit", () => {
           Effect.gen(function* () {
             const owner = yield* started(storage)
             through.cutNextCommit(cut, "m-1-0")
-            const error = yield* Effect.flip(storage.mint(owner, batch([match(at(1))])))
+            const error = yield* Effect.flip(storage.commitBatch(owner, batch([match(at(1))])))
             assert.isTrue(through.hasCut())
             assert.deepInclude(error, { _tag: "StorageError", operation: "mint", retryable: false })
             assert.include(error.message, "not known whether")
-            const rows = yield* waitFor("the row is there, or not", owed(storage), (found) => {
+            const rows = yield* waitFor("the row is there, or not", undelivered(storage), (found) => {
               return found.length === (cut === "before" ? 0 : 1)
             })
-            const again = yield* storage.mint(owner, batch([match(at(1))]))
+            const again = yield* storage.commitBatch(owner, batch([match(at(1))]))
             assert.lengthOf(again.rows, 1 - rows.length)
           }),
         )
@@ -172,7 +172,7 @@ describe("a connection that is lost during a commit", () => {
         yield* use(through.url, (storage) =>
           Effect.gen(function* () {
             const owner = yield* started(storage)
-            const { rows } = yield* storage.mint(owner, batch([match(at(1))]))
+            const { rows } = yield* storage.commitBatch(owner, batch([match(at(1))]))
             through.cutNextCommit(cut, "a reason of its own")
             const settle = storage.settle(owner, {
               outcomes: [{ seq: rows[0]!.seq, state: "dead", attempts: 1, reason: "a reason of its own" }],

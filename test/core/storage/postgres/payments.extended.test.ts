@@ -36,7 +36,7 @@ const commitPayment = (url: string, network: string, doubt?: PaymentDoubt) =>
     }
     const payload = JSON.stringify({ id: network, monitor: network, network, payment_id: "paid", event: {} })
     const found = match(at(1), { id: network, monitor: network, payload, ...(doubt && { doubt }) })
-    yield* storage.mint(owner, batch([found], { ledgers }))
+    yield* storage.commitBatch(owner, batch([found], { ledgers }))
     return yield* storage.setAsidePayments({ paymentId: "paid" })
   }).pipe(Effect.provide(layerPostgres({ url }), { local: true }))
 

@@ -103,7 +103,7 @@ describe.each(states)("hot statements on tables that are %s", (tables) => {
     ["undoReminder", "alert_states_pkey", "network = $1) AND (series = $2) AND (gate_key = $3)"],
     ["deleteReminders", "alert_reminders_pkey", "network = $1) AND (primary_pos < $2)"],
     ["expired", "alert_states_expires", "network = $1) AND (expires < $2)"],
-    ["owed", "deliveries_owed", "network = $1) AND (sink = $2) AND (seq > $3)"],
+    ["undelivered", "deliveries_owed", "network = $1) AND (sink = $2) AND (seq > $3)"],
     ...["receipts", "endEarlierLives"].map((name) => [name, "receipts_pkey", "AND (receipt_key = u.key)"] as const),
     ["auditRows", "blockwatcher_audit_effect", "COALESCE(no_effect) = $1) AND (COALESCE(seq) < $2)"],
     ["auditRowsOfActor", "blockwatcher_audit_actor", "actor = $4) AND (no_effect = $1) AND (COALESCE(seq) < $2)"],
@@ -169,8 +169,8 @@ describe.each(states)("hot statements on tables that are %s", (tables) => {
     ["lateAtPositions", "matches_position", 'network = $1) AND ("position" > $2) AND ("position" <= $3)'],
     ["heldPosition", "open_streams_pkey", "network = $1)"],
     ["undeliveredCount network=true sink=true monitor=true", "deliveries_owed", "network = p.network) AND (sink = $2)"],
-    ["countOwed", "deliveries_owed", "network = $1) AND (sink = $2) AND (seq > $3)"],
-    ["oldestOwed", "deliveries_owed", "network = $1) AND (sink = $2)"],
+    ["countUndelivered", "deliveries_owed", "network = $1) AND (sink = $2) AND (seq > $3)"],
+    ["oldestUndelivered", "deliveries_owed", "network = $1) AND (sink = $2)"],
     ["standingMembers", "matches_kept", "network = $1) AND (ROW(kept_primary, kept_secondary) >= ROW($2, $3))"],
     ["replayDelivered", "deliveries_pkey", "seq = $3)"],
     ["replayFailed", "deliveries_pkey", "seq = $5)"],
@@ -281,7 +281,7 @@ describe.each(states)("hot statements on tables that are %s", (tables) => {
   }
 
   const bare =
-    /^(audit\w+|\w+Audit|owed|oldestOwed|nextUndeliveredSink|feedMatches|feedMatchesOf|feedRetracted|feedRetractedOf|networkSnapshot|lateAtPositions|sweep|sweepHits|newestHit|reviveDead|requeueableRetractions|standingMembers|survivors|deleteHitsAfter|sweepEvents|undeliveredToActions|deadLetters(Between)? .*kinds=1)$/
+    /^(audit\w+|\w+Audit|undelivered|oldestUndelivered|nextUndeliveredSink|feedMatches|feedMatchesOf|feedRetracted|feedRetractedOf|networkSnapshot|lateAtPositions|sweep|sweepHits|newestHit|reviveDead|requeueableRetractions|standingMembers|survivors|deleteHitsAfter|sweepEvents|undeliveredToActions|deadLetters(Between)? .*kinds=1)$/
   for (const name of Object.keys(statements).filter((statement) => bare.test(statement))) {
     it(`${name} needs no sort`, () => {
       assert.notMatch(plans[tables].get(name)!, /Sort/)

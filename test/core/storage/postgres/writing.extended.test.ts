@@ -24,7 +24,8 @@ const started = Effect.fnUntraced(function* (storage: Service, network = "net") 
   return owner
 })
 
-const owed = (storage: Service, network = "net") => storage.owed(network, "log", { afterSeq: 0, limit: 10_000 })
+const undelivered = (storage: Service, network = "net") =>
+  storage.undelivered(network, "log", { afterSeq: 0, limit: 10_000 })
 
 const execute = (url: string, statement: string) =>
   Effect.promise(() => postgres.server.execute(new URL(url).pathname.slice(1), statement))
@@ -48,14 +49,14 @@ describe("writing", () => {
           const transactions = Effect.map(execute(url, "select count(distinct xmin::text) n from matches"), ([row]) =>
             Number(row!["n"]),
           )
-          const commit = (n: number) => storage.mint(owner, batch([match(at(n))]))
+          const commit = (n: number) => storage.commitBatch(owner, batch([match(at(n))]))
           for (let n = 1; n <= 5; n++) yield* commit(n)
           assert.strictEqual(yield* transactions, 5)
           const rest = Array.from({ length: 100 }, (_, i) => 6 + i)
           yield* Effect.forEach(rest, commit, { concurrency: "unbounded" })
           // How many fit in a transaction is a matter of time.
           assert.isBelow(yield* transactions, 100)
-          assert.lengthOf(yield* owed(storage), 105)
+          assert.lengthOf(yield* undelivered(storage), 105)
         }),
       ),
     ),
@@ -68,16 +69,16 @@ describe("writing", () => {
           const owner = yield* started(storage)
           // Each round the interruption comes a little later, so that it meets every step of the write.
           for (let round = 1; round <= 60; round++) {
-            const commit = yield* Effect.forkChild(storage.mint(owner, batch([match(at(round))])), {
+            const commit = yield* Effect.forkChild(storage.commitBatch(owner, batch([match(at(round))])), {
               startImmediately: true,
             })
             yield* Effect.sleep(`${round * 50} micros`)
             yield* Fiber.interrupt(commit)
             const { committed } = (yield* storage.pipeline("net"))!
-            const seen = (yield* owed(storage)).length
+            const seen = (yield* undelivered(storage)).length
             yield* storage.checkpoint(owner, at(0))
             assert.deepStrictEqual((yield* storage.pipeline("net"))!.committed, committed)
-            assert.strictEqual((yield* owed(storage)).length, seen)
+            assert.strictEqual((yield* undelivered(storage)).length, seen)
           }
         }),
       ),
@@ -90,7 +91,7 @@ describe("writing", () => {
         const first = yield* started(one)
         const committed: Array<string> = []
         const write = (n: number) =>
-          Effect.map(one.mint(first, batch([match(at(n))])), ({ rows }) =>
+          Effect.map(one.commitBatch(first, batch([match(at(n))])), ({ rows }) =>
             committed.push(...rows.map(({ matchId }) => matchId)),
           )
         const writing = yield* Effect.forkChild(
@@ -108,10 +109,10 @@ describe("writing", () => {
           (count) => count > 20,
         )
         const second = yield* two.claim("net", lease("other", { isGone: () => true }))
-        const before = yield* owed(two)
+        const before = yield* undelivered(two)
         assert.instanceOf(yield* Fiber.join(writing), NotOwner)
-        yield* two.mint(second, batch([match(at(2000))]))
-        const after = yield* owed(two)
+        yield* two.commitBatch(second, batch([match(at(2000))]))
+        const after = yield* undelivered(two)
         assert.lengthOf(after, before.length + 1)
         assert.strictEqual(after.at(-1)!.matchId, "m-2000-0")
         assert.includeMembers(
@@ -130,10 +131,10 @@ describe("writing", () => {
           const owner = yield* storage.claim("net", lease(`holder ${block}`, { isGone: () => true }))
           yield* storage.begin(owner, at(0))
           for (const n of [1, 2]) {
-            yield* storage.mint(owner, batch([match(at(++block), { id: `m${n}${block}` }), match(at(++block))]))
+            yield* storage.commitBatch(owner, batch([match(at(++block), { id: `m${n}${block}` }), match(at(++block))]))
           }
         }
-        const rows = yield* owed(one)
+        const rows = yield* undelivered(one)
         assert.deepStrictEqual(
           rows.map(({ cursor }) => cursor.primary),
           Array.from({ length: block }, (_, i) => i + 1),
@@ -161,17 +162,17 @@ describe("writing", () => {
             ),
             (rows) => rows.length > 0,
           )
-          const waiting = yield* Effect.forkChild(storage.mint(blocked, batch([match(at(1))])))
-          yield* storage.mint(free, batch([match(at(1))]))
-          assert.lengthOf(yield* owed(storage, "free"), 1)
-          assert.lengthOf(yield* owed(storage, "blocked"), 0)
+          const waiting = yield* Effect.forkChild(storage.commitBatch(blocked, batch([match(at(1))])))
+          yield* storage.commitBatch(free, batch([match(at(1))]))
+          assert.lengthOf(yield* undelivered(storage, "free"), 1)
+          assert.lengthOf(yield* undelivered(storage, "blocked"), 0)
           yield* execute(
             url,
             "select pg_cancel_backend(pid) from pg_stat_activity where datname = current_database() and wait_event = 'PgSleep'",
           )
           yield* Fiber.join(held)
           yield* Fiber.join(waiting)
-          assert.lengthOf(yield* owed(storage, "blocked"), 1)
+          assert.lengthOf(yield* undelivered(storage, "blocked"), 1)
         }),
       ),
     ),
@@ -187,7 +188,7 @@ describe("writing", () => {
           const effective = [{ monitor: "m0", matchRevision: `r${n}`, from: at(n) }]
           yield* Effect.all(
             [
-              one.mint(owner, batch([], { upTo: at(n), effective })),
+              one.commitBatch(owner, batch([], { upTo: at(n), effective })),
               two.change({ putMonitors: [monitor("m0", { sinks: [`s${n}`] }, { matchRevision: `r${n}` })] }),
             ],
             { concurrency: "unbounded" },
@@ -205,13 +206,18 @@ describe("writing", () => {
         const other = yield* started(one, "other")
         for (let n = 0; n < 5; n++) {
           const matches = Array.from({ length: 5000 }, (_, i) => match(at(n * 5000 + i + 1)))
-          yield* one.mint(owner, batch(matches))
+          yield* one.commitBatch(owner, batch(matches))
         }
         const writing = yield* Effect.forkChild(
-          Effect.forEach([1, 2, 3, 4, 5], (n) => one.mint(other, batch([match(at(n))]))),
+          Effect.forEach([1, 2, 3, 4, 5], (n) => one.commitBatch(other, batch([match(at(n))]))),
         )
         yield* two.change({ discard: [{ sink: "log" }] })
-        assert.deepStrictEqual(yield* one.debts({ network: "net" }), { owed: 0, unconfirmed: 0, dead: 0, actions: 0 })
+        assert.deepStrictEqual(yield* one.countBacklog({ network: "net" }), {
+          undelivered: 0,
+          unconfirmed: 0,
+          dead: 0,
+          actions: 0,
+        })
         yield* Fiber.join(writing)
         yield* two.change({ deleteNetworks: ["net"] })
         assert.isNull(yield* one.pipeline("net"))
@@ -227,7 +233,7 @@ describe("writing", () => {
         const dying = Effect.fnUntraced(function* (storage: Service, network: string) {
           const owner = yield* started(storage, network)
           for (let n = 1; n <= 20; n++) {
-            const { rows } = yield* storage.mint(owner, batch([match(at(n), { sinks: ["log", "other"] })]))
+            const { rows } = yield* storage.commitBatch(owner, batch([match(at(n), { sinks: ["log", "other"] })]))
             yield* storage.settle(owner, {
               outcomes: rows.map(({ seq }) => ({ seq, state: "dead", attempts: 1, reason: "transient" })),
               offered: [],
@@ -263,7 +269,7 @@ describe("writing", () => {
           const owner = yield* started(storage)
           for (let n = 0; n < 4; n++) {
             const failure = "permanent: predicate: no"
-            yield* storage.mint(
+            yield* storage.commitBatch(
               owner,
               batch(Array.from({ length: 5000 }, (_, i) => match(at(n * 5000 + i + 1), { failure }))),
             )
@@ -293,7 +299,7 @@ describe("writing", () => {
                 for (let n = 1; !(yield* Deferred.isDone(changed)); n++) {
                   const hits = [1, 2].map((i) => hit(at(n, i), gate, { monitor: "m0", id: `${network} ${n} ${i}` }))
                   const effective = [{ monitor: "m0", matchRevision: "r1", from: at(n) }]
-                  yield* one.mint(owner, batch(hits, { effective }))
+                  yield* one.commitBatch(owner, batch(hits, { effective }))
                 }
               }),
               { concurrency: "unbounded" },
@@ -322,7 +328,7 @@ describe("writing", () => {
       use(url, (storage) =>
         Effect.gen(function* () {
           const owner = yield* started(storage)
-          const { rows } = yield* storage.mint(owner, batch([match(at(1))]))
+          const { rows } = yield* storage.commitBatch(owner, batch([match(at(1))]))
           const reason = `permanent: 400: it's "a\\b"\0\n{€,𝄞,\uD800}`
           yield* storage.settle(owner, {
             outcomes: [{ seq: rows[0]!.seq, state: "dead", attempts: 1, reason }],
@@ -343,12 +349,12 @@ describe("writing", () => {
         yield* use(url, (storage) =>
           Effect.gen(function* () {
             const owner = yield* started(storage)
-            const commit = (n: number) => storage.mint(owner, batch([match(at(n))]))
+            const commit = (n: number) => storage.commitBatch(owner, batch([match(at(n))]))
             yield* Fiber.interrupt(yield* Effect.forkChild(commit(1), { startImmediately: true }))
             for (let n = 2; n <= 20; n++) yield* Effect.forkDetach(commit(n), { startImmediately: true })
           }),
         )
-        assert.lengthOf(yield* use(url, owed), 19)
+        assert.lengthOf(yield* use(url, undelivered), 19)
       }),
   )
 
@@ -361,7 +367,7 @@ describe("writing", () => {
           startImmediately: true,
         })
         let n = 0
-        const commit = Effect.suspend(() => one.mint(owner, batch([match(at(++n))])))
+        const commit = Effect.suspend(() => one.commitBatch(owner, batch([match(at(++n))])))
         yield* waitFor("it is told", Effect.andThen(commit, Deferred.isDone(told)), (done) => done)
         const { network, position } = yield* Deferred.await(told)
         assert.strictEqual(network, "net")

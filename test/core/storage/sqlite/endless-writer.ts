@@ -12,7 +12,7 @@ const write = Effect.gen(function* () {
   const one = Effect.gen(function* () {
     const primary = next++
     const matches = Array.from({ length: 20 }, (_, i) => match(at(primary, i), { sinks: ["log", "alerts"] }))
-    yield* storage.mint(owner, batch(matches))
+    yield* storage.commitBatch(owner, batch(matches))
     yield* Effect.sync(() => process.stdout.write(`${primary}\n`))
   })
   yield* Effect.all(

@@ -86,7 +86,7 @@ describe("a program's transaction over the runtime's connection", () => {
       yield* write("small")
       assert.deepStrictEqual(yield* texts, ["small"])
       const owner = yield* storage.claim("net", lease())
-      yield* storage.mint(owner, batch([match(at(1))]))
+      yield* storage.commitBatch(owner, batch([match(at(1))]))
     }).pipe(Effect.scoped),
   )
 })

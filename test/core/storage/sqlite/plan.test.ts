@@ -40,7 +40,7 @@ describe("hot statements", () => {
   }
 
   const sorted = [
-    "owed",
+    "undelivered",
     "nextUndeliveredSink",
     "feedMatches",
     "feedMatchesOf",
@@ -108,7 +108,7 @@ describe("hot statements", () => {
   }
 
   const indexes: ReadonlyArray<readonly [string, string]> = [
-    ["owed", "deliveries_owed (network=? AND sink=? AND seq>?)"],
+    ["undelivered", "deliveries_owed (network=? AND sink=? AND seq>?)"],
     ["auditRows", "blockwatcher_audit_effect (no_effect=? AND rowid<?)"],
     ["auditRowsOfActor", "blockwatcher_audit_actor (actor=? AND no_effect=? AND rowid<?)"],
     ["auditRowsOfResource", "blockwatcher_audit_resource (resource=? AND no_effect=? AND rowid<?)"],

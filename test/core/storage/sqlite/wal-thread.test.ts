@@ -23,7 +23,7 @@ const write = Effect.fnUntraced(function* (secondsApart: number) {
   const count = () => threads++
   process.on("worker", count)
   for (let n = 1; n <= 5; n++) {
-    yield* storage.mint(owner, batch([{ ...match(at(n)), payload: "a".repeat(MB / 2) }]))
+    yield* storage.commitBatch(owner, batch([{ ...match(at(n)), payload: "a".repeat(MB / 2) }]))
     yield* TestClock.adjust(secondsApart * 1000)
   }
   // Node announces a thread in the next tick.

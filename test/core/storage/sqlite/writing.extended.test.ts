@@ -37,7 +37,7 @@ describe("the group writer", () => {
       Effect.gen(function* () {
         const path = file("groups.db")
         const owner = yield* started(storage)
-        const commit = (n: number) => storage.mint(owner, batch([match(at(n))]))
+        const commit = (n: number) => storage.commitBatch(owner, batch([match(at(n))]))
         const before = commitsInLog(path)
         for (let n = 1; n <= 5; n++) yield* commit(n)
         const alone = commitsInLog(path)
@@ -48,7 +48,7 @@ describe("the group writer", () => {
           { concurrency: "unbounded" },
         )
         assert.isBelow(commitsInLog(path) - alone, 50)
-        assert.lengthOf(yield* storage.owed("net", "log", { afterSeq: 0, limit: 1000 }), 105)
+        assert.lengthOf(yield* storage.undelivered("net", "log", { afterSeq: 0, limit: 1000 }), 105)
       }),
     ),
   )
@@ -61,15 +61,15 @@ describe("the group writer", () => {
         assert.deepStrictEqual(held.pragma("busy_timeout"), [{ timeout: 0 }], "the driver itself must not wait")
         // The lock is given back from this very event loop: it would never be if the loop stood still.
         const fibers = yield* Effect.all([
-          Effect.forkChild(storage.mint(owner, batch([match(at(1))]))),
+          Effect.forkChild(storage.commitBatch(owner, batch([match(at(1))]))),
           Effect.forkChild(storage.change({ putSinks: [sink("log")] })),
         ])
         for (let turn = 0; turn < 20; turn++) yield* Effect.promise(() => new Promise(setImmediate))
         for (const fiber of fibers) assert.isUndefined(fiber.pollUnsafe())
-        assert.deepStrictEqual(yield* storage.owed("net", "log", { afterSeq: 0, limit: 10 }), [])
+        assert.deepStrictEqual(yield* storage.undelivered("net", "log", { afterSeq: 0, limit: 10 }), [])
         held.exec("COMMIT")
         yield* Fiber.joinAll(fibers)
-        assert.lengthOf(yield* storage.owed("net", "log", { afterSeq: 0, limit: 10 }), 1)
+        assert.lengthOf(yield* storage.undelivered("net", "log", { afterSeq: 0, limit: 10 }), 1)
         assert.lengthOf((yield* storage.resources).sinks, 1)
       }).pipe(Effect.scoped),
     ),
@@ -83,7 +83,7 @@ describe("the group writer", () => {
         yield* storage.change({ putNetworks: [network("net")], putMonitors: [monitor("transfers")] })
         const owner = yield* started(storage)
         const turnsOf = Effect.fnUntraced(function* (changes: ResourceChanges) {
-          yield* storage.mint(owner, batch(hits))
+          yield* storage.commitBatch(owner, batch(hits))
           let turns = 0
           let timer = setImmediate(function count() {
             turns++
@@ -110,7 +110,7 @@ describe("the group writer", () => {
         const writes = yield* Effect.forkChild(
           Effect.all(
             [
-              Effect.flip(storage.mint(owner, batch([match(at(1))]))),
+              Effect.flip(storage.commitBatch(owner, batch([match(at(1))]))),
               Effect.flip(storage.checkpoint(owner, at(0))),
               Effect.flip(storage.change({ putSinks: [sink("log")] })),
             ],
@@ -124,7 +124,7 @@ describe("the group writer", () => {
           assert.include(error.message, "locked")
         }
         held.exec("COMMIT")
-        yield* storage.mint(owner, batch([match(at(1))]))
+        yield* storage.commitBatch(owner, batch([match(at(1))]))
       }).pipe(Effect.scoped),
     ),
   )
@@ -134,13 +134,15 @@ describe("the group writer", () => {
       Effect.gen(function* () {
         const owner = yield* started(storage)
         const held = yield* lock(file("interrupted.db"))
-        const fiber = yield* Effect.forkChild(storage.mint(owner, batch([match(at(1))])), { startImmediately: true })
+        const fiber = yield* Effect.forkChild(storage.commitBatch(owner, batch([match(at(1))])), {
+          startImmediately: true,
+        })
         yield* Fiber.interrupt(fiber)
         held.exec("COMMIT")
-        yield* storage.mint(owner, batch([match(at(2))]))
-        const owed = yield* storage.owed("net", "log", { afterSeq: 0, limit: 10 })
+        yield* storage.commitBatch(owner, batch([match(at(2))]))
+        const undelivered = yield* storage.undelivered("net", "log", { afterSeq: 0, limit: 10 })
         assert.deepStrictEqual(
-          owed.map(({ matchId }) => matchId),
+          undelivered.map(({ matchId }) => matchId),
           ["m-2-0"],
         )
       }).pipe(Effect.scoped),
@@ -153,10 +155,10 @@ describe("the group writer", () => {
         Effect.gen(function* () {
           const first = yield* started(one)
           const second = yield* two.claim("net", lease())
-          const error = yield* Effect.flip(one.mint(first, batch([match(at(1))])))
+          const error = yield* Effect.flip(one.commitBatch(first, batch([match(at(1))])))
           assert.instanceOf(error, NotOwner)
-          yield* two.mint(second, batch([match(at(1))]))
-          assert.lengthOf(yield* one.owed("net", "log", { afterSeq: 0, limit: 10 }), 1)
+          yield* two.commitBatch(second, batch([match(at(1))]))
+          assert.lengthOf(yield* one.undelivered("net", "log", { afterSeq: 0, limit: 10 }), 1)
         }),
       ),
     ),
@@ -205,12 +207,12 @@ describe("the group writer", () => {
         Effect.gen(function* () {
           const owner = yield* started(storage)
           for (let n = 1; n <= 20; n++) {
-            yield* Effect.forkDetach(storage.mint(owner, batch([match(at(n))])), { startImmediately: true })
+            yield* Effect.forkDetach(storage.commitBatch(owner, batch([match(at(n))])), { startImmediately: true })
           }
         }),
       )
-      const owed = yield* use(path, (storage) => storage.owed("net", "log", { afterSeq: 0, limit: 100 }))
-      assert.lengthOf(owed, 20)
+      const undelivered = yield* use(path, (storage) => storage.undelivered("net", "log", { afterSeq: 0, limit: 100 }))
+      assert.lengthOf(undelivered, 20)
     }),
   )
 
@@ -234,8 +236,8 @@ describe("the group writer", () => {
 
       yield* use(path, (storage) =>
         Effect.gen(function* () {
-          const rows = yield* storage.owed("net", "log", { afterSeq: 0, limit: 1_000_000 })
-          const others = yield* storage.owed("net", "alerts", { afterSeq: 0, limit: 1_000_000 })
+          const rows = yield* storage.undelivered("net", "log", { afterSeq: 0, limit: 1_000_000 })
+          const others = yield* storage.undelivered("net", "alerts", { afterSeq: 0, limit: 1_000_000 })
           const items = yield* storage.feedPage({ network: "net", kinds: ["match"], after: 0, limit: 1_000_000 })
           const sizes = new Map<number, number>()
           for (const { cursor } of rows) sizes.set(cursor.primary, (sizes.get(cursor.primary) ?? 0) + 1)

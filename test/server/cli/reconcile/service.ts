@@ -208,7 +208,7 @@ export const makeService = Effect.fnUntraced(function* (
     const [actions, resources] = [Context.get(runtime, Actions), resourcesOf(runtime)]
     const settle = Effect.gen(function* () {
       yield* waitForCheckpoint(runtime, network, head())
-      yield* waitFor("the sink has no backlog", storage.debts({}), ({ owed }) => owed === 0)
+      yield* waitFor("the sink has no backlog", storage.countBacklog({}), ({ undelivered }) => undelivered === 0)
       if (isIdle) return
       yield* waitFor("the action is done", actions.counts, (all) =>
         all.every(({ action, state }) => ![name, "notify"].includes(action) || !["waiting", "running"].includes(state)),

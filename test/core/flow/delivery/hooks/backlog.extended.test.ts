@@ -239,7 +239,7 @@ describe("with ready", () => {
       yield* rate.untilWaiting
       yield* poster.resources().pauseNetwork("test")
       yield* waitUntil("nothing waits", () => rate.waiting === 0)
-      const [row] = yield* poster.running().storage.owed("test", "board", { afterSeq: 0, limit: 1 })
+      const [row] = yield* poster.running().storage.undelivered("test", "board", { afterSeq: 0, limit: 1 })
       assert.deepStrictEqual([row!.state, row!.attempts], ["pending", 0])
       yield* poster.resources().resumeNetwork("test")
       yield* rate.untilWaiting

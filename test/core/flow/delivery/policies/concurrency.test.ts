@@ -160,7 +160,7 @@ describe("a sink that takes several deliveries at once", () => {
         const { runtime, close } = yield* startProcess(
           yield* databaseFile,
           { plugins: [scriptedSource(feed)], resources: definitions([a.sink]) },
-          () => ({ oldestOwed: () => Effect.as(a.attempts.length > 0 ? reading.pass : Effect.void, null) }),
+          () => ({ oldestUndelivered: () => Effect.as(a.attempts.length > 0 ? reading.pass : Effect.void, null) }),
         )
         yield* reading.reached
         yield* waitUntil("the first chunk was tried", () => a.attempts.length === 64)

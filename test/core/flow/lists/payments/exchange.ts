@@ -172,7 +172,7 @@ export const makeExchange = Effect.fnUntraced(function* (options: Options = {}) 
           all.every(({ next, head }) => head !== null && next > Math.min(head, confirmed)),
         )
         yield* waitFor("all is confirmed", stored.oldestUnconfirmed(id), ({ length }) => length === 0)
-        yield* waitFor("all is delivered", stored.owedSinks(id), ({ length }) => length === 0)
+        yield* waitFor("all is delivered", stored.sinksWithBacklog(id), ({ length }) => length === 0)
       }
       yield* waitFor("the actions rest", openRuns, (pages) => pages.every(({ deliveries }) => deliveries.length === 0))
       for (const one of ledgers) yield* inRuntime(one.untilFollowed)

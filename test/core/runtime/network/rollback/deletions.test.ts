@@ -68,10 +68,10 @@ describe("a network that is deleted", () => {
       )
       let deleting = false
       const { runtime } = yield* startOver(
-        ({ debts }) => ({
+        ({ countBacklog }) => ({
           // The last look before the network is told to end: the source's end comes right behind that.
-          debts: (by) =>
-            Effect.tap(debts(by), () =>
+          countBacklog: (by) =>
+            Effect.tap(countBacklog(by), () =>
               Effect.sync(() => {
                 if (deleting) found.openUnsafe()
               }),
@@ -131,8 +131,8 @@ describe("a program that stops while a network is deleted", () => {
       assert.instanceOf(refused, Conflict)
       assert.include(refused.message, "it still has retractions to send")
       assert.strictEqual((yield* storage.resources).networks.length, 1)
-      const owed = yield* storage.owed("test", "a", { kind: "retracted", afterSeq: 0, limit: 9 })
-      assert.strictEqual(owed.length, 2)
+      const undelivered = yield* storage.undelivered("test", "a", { kind: "retracted", afterSeq: 0, limit: 9 })
+      assert.strictEqual(undelivered.length, 2)
     }),
   )
 })

@@ -29,10 +29,10 @@ describe("what is retracted", () => {
         },
       })
       const { runtime } = yield* startOver(
-        ({ retract, owed }) => ({
+        ({ retract, undelivered }) => ({
           retract: (owner, limit) =>
             Effect.andThen(
-              Effect.map(owed("test", "a", { afterSeq: 0, limit: 1_000 }), (rows) => {
+              Effect.map(undelivered("test", "a", { afterSeq: 0, limit: 1_000 }), (rows) => {
                 offered ||= rows.filter(({ state, cursor }) => state === "offered" && cursor.primary === 2).length
               }),
               retract(owner, limit),

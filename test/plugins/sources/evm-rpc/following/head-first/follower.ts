@@ -76,10 +76,14 @@ export const startFollower = Effect.fnUntraced(function* (options: Options) {
   const resources = { networks: [network], sinks: [{ id: "mine", deliver: receiver.deliver }], monitors }
   const commits = new Gate("open")
 
-  const start = startProcess(path, { plugins: [evmRpc, logSink], resources, actions }, ({ mint, putAnswers }) => ({
-    mint: (...args) => Effect.andThen(commits.pass, mint(...args)),
-    putAnswers: (...args) => Effect.andThen(commits.pass, putAnswers(...args)),
-  })).pipe(Scope.provide(scope))
+  const start = startProcess(
+    path,
+    { plugins: [evmRpc, logSink], resources, actions },
+    ({ commitBatch, putAnswers }) => ({
+      commitBatch: (...args) => Effect.andThen(commits.pass, commitBatch(...args)),
+      putAnswers: (...args) => Effect.andThen(commits.pass, putAnswers(...args)),
+    }),
+  ).pipe(Scope.provide(scope))
   let life = yield* start
   let sinceBlock = 0
 
