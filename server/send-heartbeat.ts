@@ -1,6 +1,6 @@
 import { Effect, Redacted, Schema } from "effect"
-import { replaceMessage } from "../core/base/replace-message.ts"
-import { Egress } from "../core/plugin/egress.ts"
+import { replaceMessage } from "../core/base/for-server.ts"
+import { Egress } from "../core/plugin/for-server.ts"
 
 class HeartbeatRefused extends Schema.TaggedError<HeartbeatRefused>()("HeartbeatRefused", {
   origin: Schema.String,

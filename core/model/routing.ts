@@ -140,7 +140,7 @@ export const SilenceDefinition = Schema.Struct({
 export type SilenceDefinition = typeof SilenceDefinition.Type
 
 /** The first ms since 1970 at which a silence holds. */
-export const startOf = ({ from }: SilenceDefinition): number => (from === undefined ? -Infinity : Date.parse(from))
+export const silenceStart = ({ from }: SilenceDefinition): number => (from === undefined ? -Infinity : Date.parse(from))
 
 /** The first ms since 1970 at which a silence no longer holds. */
-export const endOf = ({ until }: SilenceDefinition): number => Date.parse(until)
+export const silenceEnd = ({ until }: SilenceDefinition): number => Date.parse(until)

@@ -1,5 +1,5 @@
 import { Schema } from "effect"
-import { ResourceId } from "../../core/model/resource.ts"
+import { ResourceId } from "../../core/model/for-server.ts"
 
 /** The scopes, from the lowest to the highest. Each includes those before it. */
 export const SCOPES = ["subscribe", "read", "operate", "admin"] as const

@@ -1,10 +1,16 @@
 import { hash, randomBytes } from "node:crypto"
 import { readFileSync, statSync } from "node:fs"
 import { Effect, Predicate, Result, Schema } from "effect"
-import { ACTORS } from "../../core/definitions/audit/request.ts"
-import { type Diagnostic, positionsIn, type SeedDocument } from "../../core/definitions/seeds/document.ts"
-import { MAX_PROBLEMS } from "../../core/model/problem.ts"
-import { decodeText, notUtf8 } from "../../core/base/decode-text.ts"
+import {
+  ACTORS,
+  type Diagnostic,
+  loadJsonReader,
+  loadYamlReader,
+  positionsIn,
+  type SeedDocument,
+} from "../../core/definitions/for-server.ts"
+import { MAX_PROBLEMS } from "../../core/model/for-server.ts"
+import { decodeText, notUtf8 } from "../../core/base/for-server.ts"
 import { ANONYMOUS, API_TOKEN, type Caller, monitorsProblem, type Scope, SCOPES } from "./caller.ts"
 
 /** The callers of a tokens file, by the SHA-256 of their tokens. */
@@ -98,11 +104,9 @@ const tokensOf = (documents: ReadonlyArray<SeedDocument>): Result.Result<NamedTo
  * Parses a tokens file as JSON or YAML. The parser is loaded lazily, so that a server without this file starts faster.
  */
 const parseFile = (path: string, source: string) =>
-  Effect.promise(() =>
-    /\.json$/i.test(path)
-      ? import("../../core/definitions/seeds/json.ts")
-      : import("../../core/definitions/seeds/yaml.ts"),
-  ).pipe(Effect.map(({ parse }) => parse(source)))
+  Effect.promise(() => (/\.json$/i.test(path) ? loadJsonReader() : loadYamlReader())).pipe(
+    Effect.map(({ parse }) => parse(source)),
+  )
 
 /** Parses a tokens file, or fails with its first problems. One without entries has no tokens. */
 export const parseTokens = Effect.fnUntraced(function* (

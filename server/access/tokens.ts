@@ -1,6 +1,6 @@
 import { type Config, Effect, Equal, Redacted, Result } from "effect"
-import { makeTrouble } from "../../core/plugin/trouble.ts"
-import { readSuppliedValues } from "../../core/services/resources/supplied-values.ts"
+import { makeTrouble } from "../../core/plugin/for-server.ts"
+import { readSuppliedValues } from "../../core/services/for-server.ts"
 import { currentToken, tokenPath } from "../environment/token-file.ts"
 import { API_TOKEN, type Caller } from "./caller.ts"
 import { type NamedTokens, parseTokens, readTokensText, sha256 } from "./tokens-file.ts"

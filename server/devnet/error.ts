@@ -1,5 +1,5 @@
 import { Schema } from "effect"
-import { replaceMessage } from "../../core/base/replace-message.ts"
+import { replaceMessage } from "../../core/base/for-server.ts"
 
 /** The local devnet could not be started; `reason` says what to do. */
 export class DevnetError extends Schema.TaggedError<DevnetError>()("DevnetError", {

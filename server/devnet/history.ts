@@ -1,5 +1,5 @@
 import { Clock, Effect } from "effect"
-import { backgroundJob } from "../../core/plugin/background-job.ts"
+import { backgroundJob } from "../../core/plugin/for-server.ts"
 import type { Address } from "viem"
 import { CYCLE, deployProtocol } from "./protocol.ts"
 import { callOf, movesOf } from "./traffic.ts"

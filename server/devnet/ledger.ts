@@ -1,7 +1,7 @@
 import { defineEntity, type EntityManager, p } from "@mikro-orm/core"
 import { Effect } from "effect"
 import { formatUnits } from "viem"
-import type { NetworkInput } from "../../core/definitions/input/inputs.ts"
+import type { NetworkInput } from "../../core/definitions/for-server.ts"
 import { Action, EventStore } from "../../core/index.ts"
 import type { Payment } from "../../plugins/shared/payment.ts"
 import { evmEvent } from "../../plugins/sources/evm-rpc/typed/monitors.ts"

@@ -1,5 +1,5 @@
 import { Effect } from "effect"
-import { backgroundJob } from "../../core/plugin/background-job.ts"
+import { backgroundJob } from "../../core/plugin/for-server.ts"
 import type { Wallet } from "./wallet.ts"
 
 interface Mine {

@@ -1,5 +1,5 @@
 import { Clock, Effect, Random } from "effect"
-import { backgroundJob } from "../../core/plugin/background-job.ts"
+import { backgroundJob } from "../../core/plugin/for-server.ts"
 import { type Address, type Hex, isAddressEqual } from "viem"
 import { announceReorg } from "../http/graphiql-countdown.ts"
 import { TOKEN_ADDRESS } from "./token.ts"

@@ -1,5 +1,5 @@
 import { Effect, Random } from "effect"
-import { backgroundJob } from "../../core/plugin/background-job.ts"
+import { backgroundJob } from "../../core/plugin/for-server.ts"
 import { type Address, encodeFunctionData, type Hex } from "viem"
 import { TOKEN_ABI, TOKEN_ADDRESS } from "./token.ts"
 import type { Wallet } from "./wallet.ts"

@@ -1,6 +1,6 @@
 import { Effect, Redacted, Result } from "effect"
-import { SkipsSecrets } from "../../core/plugin/secrets.ts"
-import { checkSecret, type ClusterOptions, parseAddress, parseListen } from "../../core/runtime/cluster/options.ts"
+import { SkipsSecrets } from "../../core/plugin/for-server.ts"
+import { checkSecret, type ClusterOptions, parseAddress, parseListen } from "../../core/runtime/cluster/for-server.ts"
 import { type Parsed, readVariable, type Variable } from "./reader.ts"
 import { readSecret } from "./secret-file.ts"
 import { currentToken } from "./token-file.ts"

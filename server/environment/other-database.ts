@@ -1,6 +1,7 @@
 import { Config, Effect, Equal, Result } from "effect"
 import { readSecretFile } from "./secret-file.ts"
 import { type Database, parseDatabase } from "./values.ts"
+import { loadPostgresBackups, loadSqliteBackups } from "../../core/storage/for-server.ts"
 
 const PLAIN = "BLOCKWATCHER_DATABASE_URL"
 const FILE = `${PLAIN}_FILE`
@@ -9,8 +10,8 @@ const FILE = `${PLAIN}_FILE`
 export const loadMaintenance = (database: Exclude<Database, { kind: "memory" }>) =>
   Effect.promise(async () =>
     database.kind === "sqlite"
-      ? (await import("../../core/storage/backup/sqlite.ts")).sqliteDatabase(database.path)
-      : (await import("../../core/storage/backup/postgres.ts")).postgresDatabase(database.url),
+      ? (await loadSqliteBackups()).sqliteDatabase(database.path)
+      : (await loadPostgresBackups()).postgresDatabase(database.url),
   )
 
 /** The database that the file of DATABASE_URL_FILE names, or null if the file is unreadable or invalid. */

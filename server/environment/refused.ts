@@ -1,5 +1,5 @@
 import { Schema } from "effect"
-import { replaceMessage } from "../../core/base/replace-message.ts"
+import { replaceMessage } from "../../core/base/for-server.ts"
 
 /** Lists all invalid variables, without secrets. */
 export class EnvironmentRefused extends Schema.TaggedError<EnvironmentRefused>()("EnvironmentRefused", {

@@ -1,7 +1,7 @@
 import { readFileSync } from "node:fs"
 import { Config, Effect, Result } from "effect"
-import { decodeText, notUtf8 } from "../../core/base/decode-text.ts"
-import { SkipsSecrets } from "../../core/plugin/secrets.ts"
+import { decodeText, notUtf8 } from "../../core/base/for-server.ts"
+import { SkipsSecrets } from "../../core/plugin/for-server.ts"
 import { type Parsed, readVariable, type Variable } from "./reader.ts"
 
 /** The one line that a file holds. */

@@ -1,7 +1,7 @@
 import { isIP } from "node:net"
 import { Redacted, Result } from "effect"
 import ipaddr from "ipaddr.js"
-import { databaseName } from "../../core/storage/postgres/address.ts"
+import { databaseName } from "../../core/storage/for-server.ts"
 import type { Parsed } from "./reader.ts"
 
 /** The variables through which the devnet command passes its node URLs to seed files. */

@@ -1,6 +1,6 @@
 import SchemaBuilder from "@pothos/core"
-import type { FeedListener } from "../../core/history/feed/item.ts"
-import type { Json } from "../../core/model/fields.ts"
+import type { FeedListener } from "../../core/history/feed/for-server.ts"
+import type { Json } from "../../core/model/for-server.ts"
 import type { Session } from "../access/access.ts"
 import type { Capacity, QueuedContext, Recipient } from "./capacity.ts"
 import { requireOneGraphql } from "./one-copy.ts"

@@ -16,9 +16,9 @@ import {
   OperationTypeNode,
 } from "graphql"
 import { collectFields, collectSubfields, type ExecutionContext, getFieldDef } from "./internals.ts"
-import { mergeDefinition } from "../../core/definitions/input/merge.ts"
-import { MAX_PAGE_SIZE } from "../../core/history/feed/page-size.ts"
-import { jsonSize } from "../../core/model/json-size.ts"
+import { mergeDefinition } from "../../core/definitions/for-server.ts"
+import { MAX_PAGE_SIZE } from "../../core/history/feed/for-server.ts"
+import { jsonSize } from "../../core/model/for-server.ts"
 import { Budget, MAX_RESULT_BYTES } from "./budget.ts"
 import type { GraphqlContext } from "./builder.ts"
 import { defined, MAX_LIST_PAGE, MAX_PAGE } from "./input.ts"

@@ -1,9 +1,8 @@
 /* Converts the input of a resource to what core takes. */
 import { Effect, Record, Result } from "effect"
-import type { DefinedKind } from "../../core/definitions/catalog/stored-definitions.ts"
-import { Refused } from "../../core/definitions/error.ts"
-import { isPlainObject, type PlainObject } from "../../core/model/input.ts"
-import { Resources } from "../../core/services/resources.ts"
+import { type DefinedKind, Refused } from "../../core/definitions/for-server.ts"
+import { isPlainObject, type PlainObject } from "../../core/model/for-server.ts"
+import { Resources } from "../../core/services/for-server.ts"
 import type { GraphqlContext } from "./builder.ts"
 import { defined } from "./input.ts"
 import { missingKeysOf, unsetPathsOf, withoutUnsetKeys } from "./missing-variables.ts"

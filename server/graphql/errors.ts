@@ -8,9 +8,9 @@ import type {
   RepairRefused,
   ResultInvalid,
   RetireRefused,
-} from "../../core/actions/error.ts"
-import type { StoreFailed } from "../../core/actions/store/error.ts"
-import { errorCodes } from "../../core/base/error-codes.ts"
+  StoreFailed,
+} from "../../core/actions/for-server.ts"
+import { errorCodes } from "../../core/base/for-server.ts"
 import type {
   Conflict,
   InvalidPosition,
@@ -18,10 +18,10 @@ import type {
   NotReplayable,
   Refused,
   StalePosition,
-} from "../../core/definitions/error.ts"
-import { type Problem, problemsText } from "../../core/model/problem.ts"
-import type { SourceError } from "../../core/plugin/contract/error.ts"
-import type { NotOwner, StorageError } from "../../core/storage/error.ts"
+} from "../../core/definitions/for-server.ts"
+import { type Problem, problemsText } from "../../core/model/for-server.ts"
+import type { SourceError } from "../../core/plugin/for-server.ts"
+import type { NotOwner, StorageError } from "../../core/storage/for-server.ts"
 import { type Caller, hasScope } from "../access/caller.ts"
 
 /** The errors of the engine's services. */

@@ -1,6 +1,6 @@
 /* Over HTTP, subscriptions are server-sent events. Yoga writes only their data, so this adds ids and warnings. */
 import { type FetchAPI, isAsyncIterable, type Plugin } from "graphql-yoga"
-import type { FeedWarning } from "../../core/history/feed/item.ts"
+import type { FeedWarning } from "../../core/history/feed/for-server.ts"
 import type { GraphqlContext } from "./builder.ts"
 import { type Next, withSerialised } from "./serialised.ts"
 import type { SharedEvent } from "./shared-results.ts"

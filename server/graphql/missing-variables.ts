@@ -7,7 +7,7 @@
  */
 import { Record } from "effect"
 import { type GraphQLSchema, Kind, type ValueNode } from "graphql"
-import { isPlainObject, type PlainObject } from "../../core/model/input.ts"
+import { isPlainObject, type PlainObject } from "../../core/model/for-server.ts"
 
 /** For each object that is written out in an operation, the keys whose variable is missing. */
 const missing = new WeakMap<object, Map<string, "unset" | "null">>()

@@ -7,7 +7,7 @@ import {
 } from "@pothos/core"
 import { Effect } from "effect"
 import { GraphQLError } from "graphql"
-import { AuditLog } from "../../core/services/audit-log.ts"
+import { AuditLog } from "../../core/services/for-server.ts"
 import { type Caller, hasScope, type Scope } from "../access/caller.ts"
 import { type Authenticated, builder, type GraphqlContext } from "./builder.ts"
 import { type EngineError, isExpected } from "./errors.ts"

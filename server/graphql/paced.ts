@@ -1,6 +1,6 @@
 import { Clock, Context, Effect, Fiber, Stream } from "effect"
 import type { GraphQLError } from "graphql"
-import { TimeSlices } from "../../core/history/feed/time-slices.ts"
+import { TimeSlices } from "../../core/history/feed/for-server.ts"
 import { type EngineError, fromCause } from "./errors.ts"
 import type { WithServices } from "./services.ts"
 

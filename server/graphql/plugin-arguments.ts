@@ -1,7 +1,6 @@
 import { Effect } from "effect"
 import type { GraphQLError } from "graphql"
-import { Resources } from "../../core/services/resources.ts"
-import type { CallerInput } from "../../core/services/resources/plugin-arguments.ts"
+import { type CallerInput, Resources } from "../../core/services/for-server.ts"
 import { type Caller, hasScope } from "../access/caller.ts"
 import type { EngineError } from "./errors.ts"
 import { forbidden } from "./scopes.ts"

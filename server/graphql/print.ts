@@ -1,9 +1,8 @@
 import { writeFileSync } from "node:fs"
 import { Effect } from "effect"
 import { lexicographicSortSchema, printSchema } from "graphql"
-import { builtInDirectories } from "../../core/plugin/loader/builtin.ts"
-import { Plugins } from "../../core/plugin/registry.ts"
-import { pluginDescriber } from "../../core/services/resources/descriptions.ts"
+import { builtInDirectories } from "../../core/plugin/for-server.ts"
+import { pluginDescriber, Plugins } from "../../core/services/for-server.ts"
 import { schemaFor } from "./plugin-inputs/schema.ts"
 
 /** The schema with the built-in plugins as SDL. It is sorted, so that it only changes when the contract does. */

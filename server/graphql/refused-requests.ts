@@ -13,7 +13,7 @@ import {
   visit,
   visitWithTypeInfo,
 } from "graphql"
-import { AuditLog } from "../../core/services/audit-log.ts"
+import { AuditLog } from "../../core/services/for-server.ts"
 import { type Caller, hasScope, type Scope } from "../access/caller.ts"
 import { invalid } from "./errors.ts"
 import { MAX_TOKENS } from "./limits.ts"

@@ -1,9 +1,9 @@
 /* Defines the put and the update of a kind of resource, with both inputs from one list of fields. */
 import type { InputRef, InputType, OutputType } from "@pothos/core"
 import { Effect, Record, String as Strings } from "effect"
-import type { DefinedKind } from "../../core/definitions/catalog/stored-definitions.ts"
-import type { PlainObject } from "../../core/model/input.ts"
-import { type PutOptions, Resources } from "../../core/services/resources.ts"
+import type { DefinedKind } from "../../core/definitions/for-server.ts"
+import type { PlainObject } from "../../core/model/for-server.ts"
+import { type PutOptions, Resources } from "../../core/services/for-server.ts"
 import type { Scope } from "../access/caller.ts"
 import { builder } from "./builder.ts"
 import { type ResourceInput, toDefinition, toUpdate } from "./definition.ts"

@@ -1,5 +1,5 @@
 import { Record } from "effect"
-import { revisionOf } from "../../core/model/canonical.ts"
+import { revisionOf } from "../../core/model/for-server.ts"
 import { hasScope } from "../access/caller.ts"
 import type { GraphqlContext } from "./builder.ts"
 import { NOT_SHARED } from "./projection.ts"

@@ -1,6 +1,5 @@
 import { GraphQLError, Kind, type ValueNode } from "graphql"
-import type { Json } from "../../core/model/fields.ts"
-import { normaliseTime, parseTime } from "../../core/model/time.ts"
+import { type Json, normaliseTime, parseTime } from "../../core/model/for-server.ts"
 import { builder } from "./builder.ts"
 
 const INTEGER = /^[+-]?\d+$/

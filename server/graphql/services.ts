@@ -1,10 +1,6 @@
 import type { Context } from "effect"
-import type { Actions } from "../../core/actions/actions.ts"
-import type { Activity } from "../../core/services/activity.ts"
-import type { Blockwatcher } from "../../core/services/blockwatcher.ts"
-import type { DeadLetters } from "../../core/services/dead-letters.ts"
-import type { Feed } from "../../core/services/feed.ts"
-import type { Resources } from "../../core/services/resources.ts"
+import type { Actions } from "../../core/actions/for-server.ts"
+import type { Activity, Blockwatcher, DeadLetters, Feed, Resources } from "../../core/services/for-server.ts"
 import type { Caller } from "../access/caller.ts"
 
 /** What resolvers need from the engine. */

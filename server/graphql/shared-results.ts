@@ -1,7 +1,7 @@
 import { hash } from "node:crypto"
 import { type ExecutionArgs, print, TypeInfo, visit, visitWithTypeInfo } from "graphql"
-import type { CheckpointView } from "../../core/definitions/views.ts"
-import type { FeedItem } from "../../core/history/feed/item.ts"
+import type { CheckpointView } from "../../core/definitions/for-server.ts"
+import type { FeedItem } from "../../core/history/feed/for-server.ts"
 import { projectionOf } from "./projection.ts"
 
 export type SharedEvent = FeedItem | CheckpointView

@@ -17,7 +17,7 @@ import {
   visit,
   visitWithTypeInfo,
 } from "graphql"
-import { Feed } from "../../core/services/feed.ts"
+import { Feed } from "../../core/services/for-server.ts"
 import { type Caller, monitorsOf, type Scope } from "../access/caller.ts"
 import type { GraphqlContext } from "./builder.ts"
 import type { ExecutionContext } from "./internals.ts"

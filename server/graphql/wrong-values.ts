@@ -26,8 +26,7 @@ import {
   visitWithTypeInfo,
 } from "graphql"
 import type { Plugin } from "graphql-yoga"
-import { isPlainObject } from "../../core/model/input.ts"
-import { MAX_PROBLEMS } from "../../core/model/problem.ts"
+import { isPlainObject, MAX_PROBLEMS } from "../../core/model/for-server.ts"
 import { withoutInput } from "./hide-input.ts"
 
 /** The code of every mistake that the schema reveals, whether it is in the operation or in a variable. */

@@ -2,7 +2,7 @@
 import type { IncomingMessage, ServerResponse } from "node:http"
 import type { Duplex } from "node:stream"
 import { Effect, Latch } from "effect"
-import { Blockwatcher } from "../../core/services/blockwatcher.ts"
+import { Blockwatcher } from "../../core/services/for-server.ts"
 import { type AccessOptions, makeAccess, type Session } from "../access/access.ts"
 import { isConsolePath, makeConsole } from "../console/serve.ts"
 import type { Services } from "../graphql/services.ts"

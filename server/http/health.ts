@@ -1,6 +1,6 @@
 import { Clock, Effect } from "effect"
-import { Actions } from "../../core/actions/actions.ts"
-import { type Health, isNetworkReady } from "../../core/services/health/health.ts"
+import { Actions } from "../../core/actions/for-server.ts"
+import { type Health, isNetworkReady } from "../../core/services/for-server.ts"
 
 /** The unfinished work of the program's actions. */
 export interface ActionsHealth {

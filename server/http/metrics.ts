@@ -1,7 +1,6 @@
 import { Effect, Metric } from "effect"
 import * as PrometheusMetrics from "effect/observability/PrometheusMetrics"
-import { withoutCopies } from "../../core/services/health/gauges/for-exporters.ts"
-import { readStateGauges, type Registry } from "../../core/services/health/gauges/state.ts"
+import { readStateGauges, type Registry, withoutCopies } from "../../core/services/for-server.ts"
 
 /** The text format of Prometheus, version 0.0.4. */
 export const METRICS_TYPE = "text/plain; version=0.0.4; charset=utf-8"

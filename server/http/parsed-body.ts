@@ -1,6 +1,6 @@
 import type { IncomingMessage } from "node:http"
 import { Result } from "effect"
-import { tooDeep } from "../../core/model/nesting.ts"
+import { tooDeep } from "../../core/model/for-server.ts"
 import { tooLargeMessage } from "../graphql/yoga.ts"
 import type { Refusal } from "./reply.ts"
 

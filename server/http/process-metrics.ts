@@ -1,6 +1,6 @@
 import { existsSync, readdirSync } from "node:fs"
 import { Effect, Metric, Result, type Scope } from "effect"
-import { exposeGauge } from "../../core/base/gauge.ts"
+import { exposeGauge } from "../../core/base/for-server.ts"
 import { version } from "../package.ts"
 
 const TICK_MS = 100

@@ -1,6 +1,6 @@
 import { isatty } from "node:tty"
 import { Cause, Clock, Console, Context, Effect, type Fiber, Layer, Logger, LogLevel, References } from "effect"
-import { backgroundJob } from "../../core/plugin/background-job.ts"
+import { backgroundJob } from "../../core/plugin/for-server.ts"
 import { LogSinkWriter } from "../../plugins/sinks/log/writer.ts"
 import { entryOf, formats } from "./formats.ts"
 import { makeLogOutput } from "./output.ts"

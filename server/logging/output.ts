@@ -1,8 +1,7 @@
 import { writeSync } from "node:fs"
 import { Effect, Metric, type Scope } from "effect"
-import { backoff } from "../../core/base/backoff.ts"
-import { Transient } from "../../core/plugin/contract/error.ts"
-import { makeTrouble } from "../../core/plugin/trouble.ts"
+import { backoff } from "../../core/base/for-server.ts"
+import { makeTrouble, Transient } from "../../core/plugin/for-server.ts"
 
 /** The most bytes that may wait for a slow reader. */
 const MAX_QUEUED_BYTES = 2 ** 20

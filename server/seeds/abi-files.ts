@@ -1,10 +1,15 @@
 import { isDeepStrictEqual } from "node:util"
 import { Effect, FileSystem, Path, Predicate } from "effect"
-import { type AbiFile, abiPathsOf } from "../../core/definitions/seeds/abi-file.ts"
-import { positionsIn } from "../../core/definitions/seeds/document.ts"
-import { readSeedFiles, type SeedFile } from "../../core/definitions/seeds/read.ts"
-import { tooLarge } from "../../core/model/resource.ts"
-import { decodeText, notUtf8 } from "../../core/base/decode-text.ts"
+import {
+  type AbiFile,
+  abiPathsOf,
+  loadJsonReader,
+  positionsIn,
+  readSeedFiles,
+  type SeedFile,
+} from "../../core/definitions/for-server.ts"
+import { tooLarge } from "../../core/model/for-server.ts"
+import { decodeText, notUtf8 } from "../../core/base/for-server.ts"
 import { splitDeclarations } from "../../plugins/sources/evm-rpc/selectors/solidity.ts"
 
 const FORMS =
@@ -63,7 +68,7 @@ export const readAbiFile = Effect.fnUntraced(
     if (size > MAX_ABI_BYTES) return { problem: tooLarge(MAX_ABI_BYTES) }
     const text = decodeText(yield* fileSystem.readFile(location))
     if (text === null) return { problem: notUtf8(location) }
-    const { parse } = yield* Effect.promise(() => import("../../core/definitions/seeds/json.ts"))
+    const { parse } = yield* Effect.promise(loadJsonReader)
     const { documents, errors } = parse(text)
     if (errors[0] !== undefined) return readOtherForm(text, positionsIn(text)(errors[0]))
     const abi = documents.length === 0 ? "" : entriesOf(documents[0]!.value)

@@ -1,7 +1,7 @@
 import { basename, dirname, join, resolve } from "node:path"
 import { Effect, FileSystem } from "effect"
-import { mayHoldSeeds } from "../../core/definitions/seeds/prune.ts"
-import type { Problem } from "../../core/model/problem.ts"
+import { mayHoldSeeds } from "../../core/definitions/for-server.ts"
+import type { Problem } from "../../core/model/for-server.ts"
 import { FOLDERS, type SeedsDirectory } from "./directory.ts"
 
 /** Says how to get a file read as a seed. */

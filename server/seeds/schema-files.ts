@@ -1,7 +1,7 @@
 import { basename, join } from "node:path"
 import { Effect, FileSystem } from "effect"
-import { DRAFT } from "../../core/definitions/seeds/json-schemas.ts"
-import { RESOURCE_KINDS } from "../../core/model/resource.ts"
+import { DRAFT } from "../../core/definitions/for-server.ts"
+import { RESOURCE_KINDS } from "../../core/model/for-server.ts"
 
 export const schemaFileName = (kind: string): string => `${kind}.schema.json`
 

@@ -1,7 +1,7 @@
 import { Clock, Context, Effect, Layer } from "effect"
-import { firstFew } from "../../core/base/text.ts"
-import { type Problem, problemText } from "../../core/model/problem.ts"
-import { makeTrouble } from "../../core/plugin/trouble.ts"
+import { firstFew } from "../../core/base/for-server.ts"
+import { type Problem, problemText } from "../../core/model/for-server.ts"
+import { makeTrouble } from "../../core/plugin/for-server.ts"
 
 export interface RefusedSeeds {
   /** Since when the files are refused, in ms since 1970. */

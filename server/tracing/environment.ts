@@ -1,5 +1,5 @@
 import { Config, Effect, Redacted, Result } from "effect"
-import { HEADER_NAME, isHeaderValue } from "../../core/plugin/egress/headers.ts"
+import { HEADER_NAME, isHeaderValue } from "../../core/plugin/for-server.ts"
 import { type Parsed, readVariable, type Variable } from "../environment/reader.ts"
 import { parseInteger } from "../environment/values.ts"
 

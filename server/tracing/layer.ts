@@ -2,7 +2,7 @@ import * as NodeHttpClient from "@effect/platform-node/NodeHttpClient"
 import { Clock, ConfigProvider, Effect, FiberSet, Layer, Redacted, References, Tracer } from "effect"
 import { HttpClient, HttpClientError } from "effect/http"
 import { OtlpExporter, OtlpSerialization, OtlpTracer } from "effect/observability"
-import { rootCause } from "../../core/base/error-text.ts"
+import { rootCause } from "../../core/base/for-server.ts"
 import type { TracingEnvironment } from "./environment.ts"
 
 /** The timeout of the final flush. Shorter than the grace period before a forced exit. */

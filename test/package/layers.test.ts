@@ -34,6 +34,8 @@ const REFUSED = {
   "plugins/sources/evm-rpc/sampling/other-file.ts": `export * from "./queues/lister.ts"`,
   "plugins/sources/evm-rpc/sampling/notes.ts": `export * from "../queues/other-target.ts"`,
   "plugins/sources/evm-rpc/reading/questions.ts": `export * from "../following/a.ts"`,
+  "server/graphql/past-entry.ts": `export * from "../../core/services/resources.ts"`,
+  "server/cli/lazily-past-entry.ts": `export const a = import("../../core/storage/backup/restore.ts")`,
   "server/console/app/server.ts": `export * from "../serve.ts"`,
   "server/console/browser.ts": `export * from "./app/a.ts"`,
 }
@@ -44,6 +46,7 @@ const ACCEPTED = {
   "core/alarms/watches/down.ts": `export * from "../../runtime/engine/a.ts"`,
   "core/services/seeds/layer.ts": `export * from "../../alarms/watches/adoption.ts"`,
   "core/storage/sqlite/own.ts": `export * from "../a.ts"`,
+  "server/graphql/entry.ts": `export * from "../../core/services/for-server.ts"`,
   "plugins/sinks/log/public.ts": `export * from "../../../core/plugin/index.ts"`,
   "plugins/sources/evm-rpc/index.ts": `export * from "./presets/a.ts"`,
   "plugins/sources/evm-rpc/inspection/reader.ts": `export * from "../reading/a.ts"`,

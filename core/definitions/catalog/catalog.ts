@@ -2,7 +2,7 @@ import { Lists } from "../../flow/lists/lists.ts"
 import type { Confirmations, DeclaredConfirmations } from "../../model/confirmations.ts"
 import { MatchIndex, type ServedBy } from "../../model/match-index.ts"
 import { atLevel, escalates, levelsOf, type MonitorDefinition, type NetworkDefinition } from "../../model/resource.ts"
-import { endOf, type SilenceDefinition, startOf } from "../../model/routing.ts"
+import { silenceEnd, type SilenceDefinition, silenceStart } from "../../model/routing.ts"
 import type { SourcePlugin } from "../../plugin/contract/source.ts"
 import type { CompiledGate } from "../../rules/gates/observation.ts"
 import type { Stored } from "../../storage/stored.ts"
@@ -187,11 +187,11 @@ export class Catalog {
 
   /** The silences that have not expired at a time in ms. */
   silencesAt(now: number): ReadonlyArray<Stored<SilenceDefinition>> {
-    return [...this.silences.all.values()].filter(({ definition }) => endOf(definition) > now)
+    return [...this.silences.all.values()].filter(({ definition }) => silenceEnd(definition) > now)
   }
 
   /** The silences that have started and not expired at a time in ms. */
   silencesInForce(now: number): ReadonlyArray<Stored<SilenceDefinition>> {
-    return this.silencesAt(now).filter(({ definition }) => startOf(definition) <= now)
+    return this.silencesAt(now).filter(({ definition }) => silenceStart(definition) <= now)
   }
 }

@@ -2,11 +2,11 @@ import { normalValue } from "../../model/lists.ts"
 import { MatchIndex, type ServedBy } from "../../model/match-index.ts"
 import type { MonitorDefinition } from "../../model/resource.ts"
 import {
-  endOf,
+  silenceEnd,
   type RouteDefinition,
   type SilenceDefinition,
   sinksOfRoutes,
-  startOf,
+  silenceStart,
   withRoutedSinks,
 } from "../../model/routing.ts"
 import type { GateExpressions } from "../../rules/gates/observation.ts"
@@ -107,8 +107,8 @@ export interface Silence {
 
 const silenceOf = (definition: SilenceDefinition): Silence => ({
   id: definition.id,
-  start: startOf(definition),
-  end: endOf(definition),
+  start: silenceStart(definition),
+  end: silenceEnd(definition),
   sinks: definition.sinks === undefined ? null : new Set(definition.sinks),
   keys: definition.match.keys === undefined ? null : new SilencedKeys(definition.match.keys),
 })

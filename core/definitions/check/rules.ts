@@ -2,7 +2,7 @@ import { Predicate, Result, Schema } from "effect"
 import { revisionOf } from "../../model/canonical.ts"
 import type { Problem } from "../../model/problem.ts"
 import { ResourceId } from "../../model/resource.ts"
-import { endOf, RouteDefinition, SilenceDefinition, startOf } from "../../model/routing.ts"
+import { silenceEnd, RouteDefinition, SilenceDefinition, silenceStart } from "../../model/routing.ts"
 import type { Stored } from "../../storage/stored.ts"
 import { whichExist } from "../error.ts"
 import { decodeDefinition } from "../input/decode-definition.ts"
@@ -57,7 +57,7 @@ export const checkSilence = (
   { now, isSeed }: { readonly now: number; readonly isSeed: boolean },
 ): Checked<SilenceDefinition> => {
   const { definition, problems } = decodeDefinition(SilenceDefinition, input)
-  const isExpired = definition !== null && endOf(definition) <= now
+  const isExpired = definition !== null && silenceEnd(definition) <= now
   if (isExpired && isSeed) return checked(definition, [])
   const past = {
     path: "until",
@@ -76,7 +76,7 @@ export const checkSilence = (
           },
         ]
       : []
-  const isEmpty = definition !== null && startOf(definition) >= endOf(definition)
+  const isEmpty = definition !== null && silenceStart(definition) >= silenceEnd(definition)
   return checked(definition, [
     ...problems,
     ...(isEmpty ? [{ path: "from", message: `is not before until, which is ${definition.until}` }] : []),

@@ -1,13 +1,21 @@
 import { isDeepStrictEqual } from "node:util"
 import { Result } from "effect"
 import { defaultRetry } from "../../model/policy.ts"
-import type { NetworkDefinition, ResourceKind, SinkDefinition } from "../../model/resource.ts"
+import { firstProblems } from "../../model/problem.ts"
+import {
+  MonitorDefinition,
+  type NetworkDefinition,
+  type ResourceKind,
+  type SinkDefinition,
+} from "../../model/resource.ts"
 import { decodeConfig } from "../../plugin/config/decode-config.ts"
 import { isSensitive, replaceSecrets, sensitiveIn } from "../../plugin/secrets/mask.ts"
 import { makeVariableNamer } from "../../plugin/secrets/variable-names.ts"
 import type { Plugins } from "../../plugin/registry.ts"
 import { isDurableByDefault } from "../../plugin/contract/sink.ts"
 import type { DefinedKind, Definition } from "../catalog/stored-definitions.ts"
+import { Refused } from "../error.ts"
+import { decodeDefinition } from "../input/decode-definition.ts"
 
 /** A variable that stands for a literal secret. */
 export interface SecretVariable {
@@ -75,4 +83,12 @@ export const exportDefinition = (
     definition: { ...withoutDefaults(definition, defaults), config: safe },
     variables,
   }
+}
+
+/** A monitor that is not stored, as a seed. Only its form is checked. */
+export const draftSeed = (input: unknown): Result.Result<ExportedSeed, Refused> => {
+  const { definition, problems } = decodeDefinition(MonitorDefinition, input)
+  return definition === null
+    ? Result.fail(new Refused({ resource: "the monitor", problems: firstProblems(problems) }))
+    : Result.succeed({ kind: "monitor", id: definition.id, definition: withoutDefaults(definition), variables: [] })
 }

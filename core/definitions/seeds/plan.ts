@@ -27,7 +27,7 @@ import {
   type ResourceKind,
   SinkDefinition,
 } from "../../model/resource.ts"
-import { endOf, RouteDefinition, SilenceDefinition } from "../../model/routing.ts"
+import { silenceEnd, RouteDefinition, SilenceDefinition } from "../../model/routing.ts"
 import { WatchDefinition } from "../../model/watch.ts"
 import { decodeConfig } from "../../plugin/config/decode-config.ts"
 import { Plugins } from "../../plugin/registry.ts"
@@ -48,7 +48,8 @@ import { checkSeeds, idOf, refuseSeeds } from "./check.ts"
 import { requireSubscribedSinks } from "./subscribed-monitors.ts"
 import { changedValues, type Difference, differencesOf, itemsText } from "./differences.ts"
 import { fileOf, IN_PROGRAM, recordsOf, REPLACED } from "./origins.ts"
-import { type Deleted, ignoredWhilePruning, mayHoldSeeds, prunedBy, type PruneOptions, usesOfDeleted } from "./prune.ts"
+import { ignoredWhilePruning, mayHoldSeeds } from "./ignored-files.ts"
+import { type Deleted, prunedBy, type PruneOptions, usesOfDeleted } from "./prune.ts"
 import { mistakesOf, type ReadSeeds, type Seed } from "./read.ts"
 import { findRenames, type Rename } from "./renames.ts"
 
@@ -263,10 +264,10 @@ export const planSeeds = Effect.fnUntraced(function* (
   // An expired silence still ends a stored one.
   const expired = new Set<string>()
   for (const [i, { definition }] of checked.silences.entries()) {
-    if (endOf(definition) > now) continue
+    if (silenceEnd(definition) > now) continue
     warnings.push(`${ofKind("silence")[i]!.path}: the silence expired at ${definition.until}; remove it`)
     const stored = catalog.silences.all.get(definition.id)
-    if (stored === undefined || endOf(stored.definition) <= now) expired.add(definition.id)
+    if (stored === undefined || silenceEnd(stored.definition) <= now) expired.add(definition.id)
   }
   const silences = checked.silences.filter(({ definition }) => !expired.has(definition.id))
   const set = withoutStored(current, { ...checked, silences })

@@ -14,7 +14,7 @@ import { Clock, Effect, Result, Struct } from "effect"
 import { messageFailuresOf } from "../../flow/message/messages.ts"
 import { problemText } from "../../model/problem.ts"
 import type { MonitorDefinition } from "../../model/resource.ts"
-import { endOf } from "../../model/routing.ts"
+import { silenceEnd } from "../../model/routing.ts"
 import type { Plugins } from "../../plugin/registry.ts"
 import type { Catalog, MonitorEntry } from "../catalog/catalog.ts"
 import { errorsWithoutWaits, joined, type MonitorProblem, ofFindings } from "../catalog/monitor-errors.ts"
@@ -201,7 +201,9 @@ export const logWarnings = Effect.fnUntraced(function* (
   }
   const now = yield* Clock.currentTimeMillis
   const routes = (set.routes ?? []).map(({ definition }) => definition)
-  const silences = (set.silences ?? []).map(({ definition }) => definition).filter((silence) => endOf(silence) > now)
+  const silences = (set.silences ?? [])
+    .map(({ definition }) => definition)
+    .filter((silence) => silenceEnd(silence) > now)
   const rules = [...routes, ...silences]
   for (const [i, texts] of ruleWarnings(catalog, rules).entries()) {
     const kind = i < routes.length ? "route" : "silence"

@@ -1,5 +1,5 @@
 import { Clock, Effect } from "effect"
-import { endOf } from "../../model/routing.ts"
+import { silenceEnd } from "../../model/routing.ts"
 import type { Deletions } from "./deletions.ts"
 import { followPlugins } from "./plugin-reload.ts"
 import { backgroundJob } from "../../plugin/background-job.ts"
@@ -57,7 +57,7 @@ export const engineJobs = (parts: EngineParts, writer: Writer, deletions: Deleti
   }
 
   const expiredSilences = Effect.map(Clock.currentTimeMillis, (now) =>
-    [...catalog.silences.all].flatMap(([id, { definition }]) => (endOf(definition) <= now ? [id] : [])),
+    [...catalog.silences.all].flatMap(([id, { definition }]) => (silenceEnd(definition) <= now ? [id] : [])),
   )
 
   const deleteExpiredSilences = Effect.gen(function* () {

@@ -8,3 +8,7 @@ export const rewindCommand = (network: string, to: Cursor, start: Cursor | null)
   const mutation = `mutation { rewindNetwork(id: "${network}", to: { primary: ${primary} }${argument}) { state } }`
   return `\`${shell}\`, or in GraphQL \`${mutation}\``
 }
+
+/** Names the repair that repeats nothing, for someone who rewinds to `to`. `program` is how they run our commands. */
+export const backfillAdvice = (program: string, to: number): string =>
+  `to send a sink only what it lacks, and retract nothing, run \`${program} backfill MONITOR --from ${to + 1} --sink SINK\` instead`

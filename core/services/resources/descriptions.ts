@@ -17,7 +17,7 @@ import {
   type FieldDescription,
   type FunctionDescription,
 } from "../../rules/predicate/vocabulary.ts"
-import { Engine } from "../../runtime/engine/engine.ts"
+import type { Engine } from "../../runtime/engine/engine.ts"
 
 /** What a form for a plugin needs. A schema is JSON Schema, or null if the plugin's own cannot be converted. */
 export interface PluginDescription {
@@ -93,7 +93,7 @@ export const pluginDescriber =
       return plugin === undefined ? null : descriptionOf(plugin)
     })
 
-export const makeDescriptions = Engine.useSync(({ catalog, plugins, messages }): Descriptions => ({
+export const makeDescriptions = ({ catalog, plugins, messages }: Engine["Service"]): Descriptions => ({
   describePlugin: pluginDescriber(plugins),
   describeSelector: Effect.fnUntraced(function* (network, selector) {
     const source = catalog.networks.get(network)?.definition
@@ -121,4 +121,4 @@ export const makeDescriptions = Engine.useSync(({ catalog, plugins, messages }):
     const own = matches.map((match) => ({ ...match, monitor: monitor.id }))
     return { message: yield* messages.of(own, { monitor }), problem: messageProblemOf(monitor) }
   }),
-}))
+})

@@ -131,7 +131,7 @@ const make = Effect.gen(function* () {
     pluginsFedBy: yield* makePluginsFedBy,
     ...monitorQueries,
     ...(yield* makeAlarmQueries(backtests, known)),
-    ...(yield* makeDescriptions),
+    ...makeDescriptions(engine),
     recogniseNode: yield* makeRecogniseNode,
     watchChanges: yield* makeWatchChanges(monitorQueries),
     networks,

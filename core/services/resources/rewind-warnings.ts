@@ -1,5 +1,6 @@
 import type { PrimaryRange } from "../../model/ranges.ts"
 import { counted } from "../../base/format.ts"
+import { backfillAdvice } from "../../runtime/network/rewind-command.ts"
 
 /** Why a rewind would leave sinks with other matches than they have now, or park deliveries to actions. */
 export type RewindCause = keyof typeof WORDINGS
@@ -86,10 +87,6 @@ export const toWarnings = (
   ]
     .map((same) => worded({ ...same[0]!, sinks: same.flatMap(({ sinks }) => sinks).toSorted() }, settingAside))
     .toSorted((a, b) => a.monitor.localeCompare(b.monitor, "en"))
-
-/** Names the repair that repeats nothing, for someone who rewinds to `to`. `program` is how they run our commands. */
-export const backfillAdvice = (program: string, to: number): string =>
-  `to send a sink only what it lacks, and retract nothing, run \`${program} backfill MONITOR --from ${to + 1} --sink SINK\` instead`
 
 /** The most warnings that one text has. A network may have thousands of monitors. */
 const MAX_SHOWN = 10

@@ -1,14 +1,12 @@
-import { Clock, Effect, Result } from "effect"
+import { Clock, Effect } from "effect"
 import { forEachYielding } from "../../base/for-each-yielding.ts"
-import { Conflict, NotFound, Refused } from "../../definitions/error.ts"
-import { type ExportedSeed, exportDefinition, withoutDefaults } from "../../definitions/seeds/export.ts"
+import { Conflict, NotFound, type Refused } from "../../definitions/error.ts"
+import { type ExportedSeed, exportDefinition } from "../../definitions/seeds/export.ts"
 import { planSeeds, type SeedPlan } from "../../definitions/seeds/plan.ts"
 import type { PruneOptions } from "../../definitions/seeds/prune.ts"
 import { readSeedFiles, type Seed, type SeedFile } from "../../definitions/seeds/read.ts"
-import { decodeDefinition } from "../../definitions/input/decode-definition.ts"
 import { DEFINED_KINDS, type DefinedKind, storedIds, storedOf } from "../../definitions/catalog/stored-definitions.ts"
-import { firstProblems } from "../../model/problem.ts"
-import { MonitorDefinition, type ResourceKind } from "../../model/resource.ts"
+import type { ResourceKind } from "../../model/resource.ts"
 import type { Egress } from "../../plugin/egress.ts"
 import type { Plugins } from "../../plugin/registry.ts"
 import type { Secrets } from "../../plugin/secrets.ts"
@@ -42,14 +40,6 @@ export interface SeedFolderCommands {
   readonly exportSeed: (kind: DefinedKind, id: string) => Effect.Effect<ExportedSeed, NotFound>
   /** The seed file that defined a resource, relative to its directory; null if none did. */
   readonly seedFileOf: (kind: ResourceKind, id: string) => string | null
-}
-
-/** A monitor that is not stored, as a seed. Only its form is checked. */
-export const draftSeed = (input: unknown): Result.Result<ExportedSeed, Refused> => {
-  const { definition, problems } = decodeDefinition(MonitorDefinition, input)
-  return definition === null
-    ? Result.fail(new Refused({ resource: "the monitor", problems: firstProblems(problems) }))
-    : Result.succeed({ kind: "monitor", id: definition.id, definition: withoutDefaults(definition), variables: [] })
 }
 
 const DONE = { CREATE: "created", CHANGE: "changed", DELETE: "deleted" }

@@ -1,6 +1,6 @@
 /* What a restore revives, drops and holds back. The restored database is `main`, and the one before it `replaced`. */
 import { Option, Record, Schema } from "effect"
-import { endOf, SilenceDefinition } from "../../model/routing.ts"
+import { silenceEnd, SilenceDefinition } from "../../model/routing.ts"
 import { type AuditRow, auditStatement } from "../operations/audit.ts"
 import { type Native, rows } from "../sqlite/native.ts"
 import { column } from "./sqlite-file.ts"
@@ -90,10 +90,10 @@ export const readConsequences = (
   const silences = column(native, "SELECT definition FROM main.silences ORDER BY id").flatMap((text) =>
     Option.toArray(parseSilence(text)),
   )
-  const expired = silences.filter((silence) => endOf(silence) <= now).map(({ id }) => `silences/${id}`)
+  const expired = silences.filter((silence) => silenceEnd(silence) <= now).map(({ id }) => `silences/${id}`)
   const paused = pausedIn(native, "main")
   return {
-    silences: silences.filter((silence) => endOf(silence) > now),
+    silences: silences.filter((silence) => silenceEnd(silence) > now),
     disabled: column(
       native,
       "SELECT id FROM main.monitors WHERE json_valid(definition) AND NOT definition ->> 'enabled' ORDER BY id",

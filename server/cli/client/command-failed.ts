@@ -1,6 +1,6 @@
 import { Schema } from "effect"
-import { replaceMessage } from "../../../core/base/replace-message.ts"
-import { Problem } from "../../../core/model/problem.ts"
+import { replaceMessage } from "../../../core/base/for-server.ts"
+import { Problem } from "../../../core/model/for-server.ts"
 
 /** A command failed, completely or in part. */
 export class CommandFailed extends Schema.TaggedError<CommandFailed>()("CommandFailed", {

@@ -1,5 +1,5 @@
 import { Effect, Option } from "effect"
-import { type PositionNoun, positionNoun } from "../../../core/model/position-noun.ts"
+import { type PositionNoun, positionNoun } from "../../../core/model/for-server.ts"
 import { send } from "./command.ts"
 import { operation } from "./operation.ts"
 

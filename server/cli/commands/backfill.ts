@@ -1,6 +1,6 @@
 import { Console, Effect, Option } from "effect"
 import { Argument, Command, Flag } from "effect/cli"
-import { counted, formatCount, formatTime } from "../../../core/base/format.ts"
+import { counted, formatCount, formatTime } from "../../../core/base/for-server.ts"
 import { CommandFailed } from "../client/command-failed.ts"
 import { common, print, send } from "../client/command.ts"
 import { operation, type ResultOf } from "../client/operation.ts"
@@ -8,7 +8,7 @@ import { withHelp } from "../terminal/help.ts"
 import { oneLine, table } from "../terminal/table.ts"
 import { boundVariables, readRange } from "./backtest/bound.ts"
 import { makeProgressLine } from "./backtest/progress.ts"
-import type { PositionNoun } from "../../../core/model/position-noun.ts"
+import type { PositionNoun } from "../../../core/model/for-server.ts"
 import { askPositionNoun } from "../client/position-noun.ts"
 
 const FIELDS = `network { state }

@@ -1,6 +1,6 @@
 import { Effect, Option, Struct } from "effect"
 import { Command, Flag } from "effect/cli"
-import { counted } from "../../../core/base/format.ts"
+import { counted } from "../../../core/base/for-server.ts"
 import { CommandFailed } from "../client/command-failed.ts"
 import { common, print, send } from "../client/command.ts"
 import { operation } from "../client/operation.ts"
@@ -8,7 +8,7 @@ import { withHelp } from "../terminal/help.ts"
 import { table } from "../terminal/table.ts"
 import { boundVariables, readRange } from "./backtest/bound.ts"
 import { makeProgressLine } from "./backtest/progress.ts"
-import type { PositionNoun } from "../../../core/model/position-noun.ts"
+import type { PositionNoun } from "../../../core/model/for-server.ts"
 import { askPositionNoun } from "../client/position-noun.ts"
 
 const RECHECK =

@@ -1,6 +1,6 @@
 import { basename, dirname, join } from "node:path"
 import { Effect, FileSystem } from "effect"
-import { decodeText } from "../../../core/base/decode-text.ts"
+import { decodeText } from "../../../core/base/for-server.ts"
 import { failed } from "../client/command-failed.ts"
 import { type NewFile, writeNewFiles } from "./new-files.ts"
 

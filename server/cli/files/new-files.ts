@@ -1,10 +1,12 @@
 import { lstatSync } from "node:fs"
 import { dirname, join } from "node:path"
 import { Effect, FileSystem } from "effect"
-import { commentLines, seedYaml } from "../../../core/definitions/seeds/write.ts"
-import { pluralOf, type ResourceKind } from "../../../core/model/resource.ts"
+import { loadYamlWriter } from "../../../core/definitions/for-server.ts"
+import { pluralOf, type ResourceKind } from "../../../core/model/for-server.ts"
 import { CommandFailed } from "../client/command-failed.ts"
 import { editorLine } from "../commands/schema/editor-line.ts"
+
+const { commentLines, seedYaml } = await loadYamlWriter()
 
 /** A file that a command creates. */
 export interface NewFile {

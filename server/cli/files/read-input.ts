@@ -1,7 +1,7 @@
 import { open } from "node:fs/promises"
 import { Effect } from "effect"
-import { decodeText, notUtf8 } from "../../../core/base/decode-text.ts"
-import { MAX_DEFINITION_BYTES, tooLarge } from "../../../core/model/resource.ts"
+import { decodeText, notUtf8 } from "../../../core/base/for-server.ts"
+import { MAX_DEFINITION_BYTES, tooLarge } from "../../../core/model/for-server.ts"
 import { CommandFailed, failed } from "../client/command-failed.ts"
 
 const CHUNK_BYTES = 2 ** 16

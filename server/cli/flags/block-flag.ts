@@ -1,6 +1,6 @@
 import { Option } from "effect"
 import { Flag } from "effect/cli"
-import { readExplorerLink } from "../../../core/base/explorer-link.ts"
+import { readExplorerLink } from "../../../core/base/for-server.ts"
 import { PROGRAM } from "../terminal/hints.ts"
 
 /** A block's number, also as the console groups it, or in an explorer's link. */

@@ -1,6 +1,6 @@
 import { join, resolve } from "node:path"
 import { ConfigProvider, Effect } from "effect"
-import { isProxySetting } from "../../../core/plugin/egress/proxy/settings.ts"
+import { isProxySetting } from "../../../core/plugin/for-server.ts"
 import { readDotEnvIn } from "./read-dot-env.ts"
 
 const loaded = new Set<string>()

@@ -1,10 +1,8 @@
 import { realpathSync } from "node:fs"
 import { pathToFileURL } from "node:url"
 import { Effect, Option, Queue } from "effect"
-import { errorText } from "../../../core/base/error-text.ts"
-import { backgroundJob } from "../../../core/plugin/background-job.ts"
-import { maskPluginSecrets } from "../../../core/plugin/secrets/known.ts"
-import { makeTrouble } from "../../../core/plugin/trouble.ts"
+import { errorText } from "../../../core/base/for-server.ts"
+import { backgroundJob, makeTrouble, maskPluginSecrets } from "../../../core/plugin/for-server.ts"
 
 /** How long the last error stays a fault. */
 const SHOWN_FOR = "1 hour"

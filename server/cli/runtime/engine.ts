@@ -10,9 +10,8 @@ import {
   type RuntimeOptions,
   type Seeds,
 } from "../../../core/index.ts"
-import { builtInDirectories } from "../../../core/plugin/loader/builtin.ts"
-import type { OpenError } from "../../../core/storage/open-error.ts"
-import type { Storage } from "../../../core/storage/storage.ts"
+import { builtInDirectories } from "../../../core/plugin/for-server.ts"
+import type { OpenError, Storage } from "../../../core/storage/for-server.ts"
 import { ScriptsDirectory } from "../../../plugins/sinks/script/directory.ts"
 import type { Environment } from "../../environment.ts"
 import { sendHeartbeat } from "../../send-heartbeat.ts"

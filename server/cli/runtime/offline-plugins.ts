@@ -1,6 +1,6 @@
 import { resolve } from "node:path"
 import { Config, Effect, FileSystem, Layer } from "effect"
-import { Plugins } from "../../../core/plugin/registry.ts"
+import { Plugins } from "../../../core/services/for-server.ts"
 import { failed } from "../client/command-failed.ts"
 
 const PLUGINS_DIR = "BLOCKWATCHER_PLUGINS_DIR"

@@ -1,12 +1,14 @@
 import { join } from "node:path"
 import { ConfigProvider, Console, Context, Effect, FileSystem, Layer, Option } from "effect"
-import { decodeDefinition } from "../../../core/definitions/input/decode-definition.ts"
-import { consentProblem } from "../../../core/definitions/watches/consent.ts"
-import { NetworkDefinition, SinkDefinition } from "../../../core/model/resource.ts"
-import { fileOf } from "../../../core/definitions/seeds/origins.ts"
-import { readSeedFiles, type Seed } from "../../../core/definitions/seeds/read.ts"
-import { pluralOf } from "../../../core/model/resource.ts"
-import { Plugins } from "../../../core/plugin/registry.ts"
+import {
+  consentProblem,
+  decodeDefinition,
+  fileOf,
+  readSeedFiles,
+  type Seed,
+} from "../../../core/definitions/for-server.ts"
+import { NetworkDefinition, pluralOf, SinkDefinition } from "../../../core/model/for-server.ts"
+import { Plugins } from "../../../core/services/for-server.ts"
 import { NotFound, Resources, Seeds } from "../../../core/index.ts"
 import { readEnvironment } from "../../environment.ts"
 import { readDirectory } from "../../seeds/directory.ts"

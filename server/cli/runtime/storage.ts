@@ -1,8 +1,5 @@
 import type { Layer } from "effect"
-import type { OpenError } from "../../../core/storage/open-error.ts"
-import { layerPostgres } from "../../../core/storage/postgres/layer.ts"
-import { layerSqlite } from "../../../core/storage/sqlite/layer.ts"
-import type { Storage } from "../../../core/storage/storage.ts"
+import { layerPostgres, layerSqlite, type OpenError, type Storage } from "../../../core/storage/for-server.ts"
 import type { Database } from "../../environment/values.ts"
 
 /** Opens, and if needed migrates, the database that the environment names. */

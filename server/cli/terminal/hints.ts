@@ -1,6 +1,6 @@
 import { resolve } from "node:path"
 import { Config, Effect } from "effect"
-import { shellWord } from "../../../core/base/text.ts"
+import { shellWord } from "../../../core/base/for-server.ts"
 import { packageRoot } from "../../package.ts"
 
 /* For the commands that a command suggests. */

@@ -1,5 +1,5 @@
 import { keccak256 } from "viem"
-import { BoundedMap } from "../../../core/base/bounded-map.ts"
+import { BoundedMap } from "../../../core/base/for-server.ts"
 
 const MAX_KNOWN = 4096
 

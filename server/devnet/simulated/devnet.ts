@@ -1,5 +1,5 @@
 import { Clock, Effect, Random as EffectRandom, type Scope } from "effect"
-import { backgroundJob } from "../../../core/plugin/background-job.ts"
+import { backgroundJob } from "../../../core/plugin/for-server.ts"
 import type { Address } from "viem"
 import { announceReorg } from "../../http/graphiql-countdown.ts"
 import { DevnetError } from "../error.ts"

@@ -1,4 +1,4 @@
-import { BoundedMap } from "../../../core/base/bounded-map.ts"
+import { BoundedMap } from "../../../core/base/for-server.ts"
 import type { MethodAnswer } from "./methods.ts"
 import type { TransactionPool } from "./pool.ts"
 

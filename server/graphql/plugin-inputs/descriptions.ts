@@ -1,6 +1,5 @@
 /* Describes a plugin's key with what its GraphQL type cannot say. */
-import { alternatives } from "../../../core/plugin/config/decode-expected.ts"
-import type { Shape } from "../../../core/plugin/config/json-schema.ts"
+import { alternatives, type Shape } from "../../../core/plugin/for-server.ts"
 
 /** The alternatives of a shape, each with at most one type. */
 export const membersOf = (shape: Shape): ReadonlyArray<Shape> =>

@@ -1,7 +1,7 @@
 /* Turns the JSON Schema of a plugin's config or selector into GraphQL input types. */
 import { String as Strings } from "effect"
-import { isPlainObject } from "../../../core/model/input.ts"
-import type { Shape } from "../../../core/plugin/config/json-schema.ts"
+import { isPlainObject } from "../../../core/model/for-server.ts"
+import type { Shape } from "../../../core/plugin/for-server.ts"
 import { acceptedText, keyTexts, membersOf } from "./descriptions.ts"
 
 export type Verb = "put" | "update"

@@ -1,5 +1,5 @@
-import type { Acknowledgement } from "../../../core/model/acknowledgement.ts"
-import { Feed, type Unacknowledged, type UnacknowledgedGroup } from "../../../core/services/feed.ts"
+import type { Acknowledgement } from "../../../core/model/for-server.ts"
+import { Feed, type Unacknowledged, type UnacknowledgedGroup } from "../../../core/services/for-server.ts"
 import { batchedDetail } from "../batches.ts"
 import { builder } from "../builder.ts"
 import { defined, pageSize } from "../input.ts"

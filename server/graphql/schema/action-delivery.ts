@@ -1,7 +1,11 @@
 import { Effect } from "effect"
-import { Actions } from "../../../core/actions/actions.ts"
-import { cursorsOf } from "../../../core/actions/operate/newest-first.ts"
-import type { CallView, DeliveriesFilter, DeliveryView } from "../../../core/actions/operate/views.ts"
+import {
+  Actions,
+  type CallView,
+  cursorsOf,
+  type DeliveriesFilter,
+  type DeliveryView,
+} from "../../../core/actions/for-server.ts"
 import { hasScope } from "../../access/caller.ts"
 import { builder } from "../builder.ts"
 import type { WithServices } from "../services.ts"

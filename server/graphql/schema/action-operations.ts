@@ -1,7 +1,12 @@
 import { Effect } from "effect"
-import { Actions } from "../../../core/actions/actions.ts"
-import { CANCELLABLE, RETRYABLE } from "../../../core/actions/operate/allowed-commands.ts"
-import type { DeliveryState, DeliveryView, ManyOutcome } from "../../../core/actions/operate/views.ts"
+import {
+  Actions,
+  CANCELLABLE,
+  type DeliveryState,
+  type DeliveryView,
+  type ManyOutcome,
+  RETRYABLE,
+} from "../../../core/actions/for-server.ts"
 import { builder } from "../builder.ts"
 import { type EngineError, invalid } from "../errors.ts"
 import { defined } from "../input.ts"

@@ -1,5 +1,4 @@
-import { Actions } from "../../../core/actions/actions.ts"
-import type { RepairedMatch, RepairReport } from "../../../core/actions/repair/report.ts"
+import { Actions, type RepairedMatch, type RepairReport } from "../../../core/actions/for-server.ts"
 import { builder } from "../builder.ts"
 import { defined } from "../input.ts"
 import { arg, mutation } from "../mutation.ts"

@@ -1,5 +1,4 @@
-import { Actions } from "../../../core/actions/actions.ts"
-import type { RetireReport } from "../../../core/actions/operate/retire.ts"
+import { Actions, type RetireReport } from "../../../core/actions/for-server.ts"
 import { builder } from "../builder.ts"
 import { defined } from "../input.ts"
 import { arg, mutation } from "../mutation.ts"

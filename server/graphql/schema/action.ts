@@ -1,6 +1,5 @@
 import { Clock, Effect, Stream } from "effect"
-import { Actions } from "../../../core/actions/actions.ts"
-import type { ActionView, DeliveryChange, KnownAction } from "../../../core/actions/operate/views.ts"
+import { Actions, type ActionView, type DeliveryChange, type KnownAction } from "../../../core/actions/for-server.ts"
 import { builder } from "../builder.ts"
 import { run, subscribe } from "../run.ts"
 import type { WithServices } from "../services.ts"

@@ -1,12 +1,13 @@
-import { MAX_STEPS, type SeverityCount } from "../../../core/history/feed/match-counts.ts"
 import {
   Activity,
   type CountRange,
+  Feed,
   type MatchCount,
+  MAX_STEPS,
   type MonitorActivity,
   type SinkActivity,
-} from "../../../core/services/activity.ts"
-import { Feed } from "../../../core/services/feed.ts"
+} from "../../../core/services/for-server.ts"
+import type { SeverityCount } from "../../../core/history/feed/for-server.ts"
 import { batched, READS_DATABASE } from "../batches.ts"
 import { builder, type GraphqlContext } from "../builder.ts"
 import { defined } from "../input.ts"

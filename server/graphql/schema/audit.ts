@@ -1,5 +1,5 @@
-import type { AuditEntry, AuditPage } from "../../../core/definitions/audit/entries.ts"
-import { AuditLog } from "../../../core/services/audit-log.ts"
+import type { AuditEntry, AuditPage } from "../../../core/definitions/for-server.ts"
+import { AuditLog } from "../../../core/services/for-server.ts"
 import { builder } from "../builder.ts"
 import { defined, pageSize } from "../input.ts"
 import { readPage } from "../run.ts"

@@ -5,8 +5,8 @@ import type {
   BacktestMatch,
   BacktestProgress,
   BacktestSkipped,
-} from "../../../core/history/backtest/items.ts"
-import { Resources } from "../../../core/services/resources.ts"
+} from "../../../core/history/backtest/for-server.ts"
+import { Resources } from "../../../core/services/for-server.ts"
 import { builder } from "../builder.ts"
 import { toDefinition } from "../definition.ts"
 import { invalid } from "../errors.ts"

@@ -1,5 +1,4 @@
-import type { ChangeType, ResourceChange } from "../../../core/services/resources/changes.ts"
-import { Resources } from "../../../core/services/resources.ts"
+import { type ChangeType, type ResourceChange, Resources } from "../../../core/services/for-server.ts"
 import { builder } from "../builder.ts"
 import { subscribe } from "../run.ts"
 import { ResourceKindType } from "./resource-kind.ts"

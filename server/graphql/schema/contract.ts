@@ -1,10 +1,13 @@
 import { Effect } from "effect"
-import type { ContractPage, ContractView, Coverage } from "../../../core/alarms/contracts/contracts.ts"
-import { lastMatches } from "../../../core/alarms/contracts/last-matches.ts"
-import type { MissingPreset } from "../../../core/alarms/contracts/missing-presets.ts"
-import { Feed } from "../../../core/services/feed.ts"
-import { Resources } from "../../../core/services/resources.ts"
-import type { ProfileView } from "../../../core/alarms/watches/profile.ts"
+import {
+  type ContractPage,
+  type ContractView,
+  type Coverage,
+  lastMatches,
+  type MissingPreset,
+  type ProfileView,
+} from "../../../core/alarms/for-server.ts"
+import { Feed, Resources } from "../../../core/services/for-server.ts"
 import { batched, READS_DATABASE } from "../batches.ts"
 import { builder } from "../builder.ts"
 import { invalid } from "../errors.ts"

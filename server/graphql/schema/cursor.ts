@@ -1,5 +1,5 @@
-import { type Cursor, MAX_SECONDARY } from "../../../core/model/cursor.ts"
-import type { CheckpointView } from "../../../core/services/resources.ts"
+import { type Cursor, MAX_SECONDARY } from "../../../core/model/for-server.ts"
+import type { CheckpointView } from "../../../core/services/for-server.ts"
 import { builder } from "../builder.ts"
 import { invalid } from "../errors.ts"
 import { blockNumber } from "../input.ts"

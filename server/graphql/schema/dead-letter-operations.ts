@@ -1,6 +1,6 @@
 import { Effect } from "effect"
-import { namesNothing } from "../../../core/history/replays/selection.ts"
-import { type DeadLetterReplay, DeadLetters, type ReplayCounts } from "../../../core/services/dead-letters.ts"
+import { namesNothing } from "../../../core/history/replays/for-server.ts"
+import { type DeadLetterReplay, DeadLetters, type ReplayCounts } from "../../../core/services/for-server.ts"
 import { builder } from "../builder.ts"
 import { invalid } from "../errors.ts"
 import { defined } from "../input.ts"

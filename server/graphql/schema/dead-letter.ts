@@ -5,9 +5,9 @@ import {
   type DeadLetterPage,
   DeadLetters,
   type LetterSelection,
-} from "../../../core/services/dead-letters.ts"
-import { type Match, matchBody, retractedBody } from "../../../core/model/sink-event.ts"
-import { codeOfReason, setAsideDetail } from "../../../core/storage/letter-reason.ts"
+} from "../../../core/services/for-server.ts"
+import { type Match, matchBody, retractedBody } from "../../../core/model/for-server.ts"
+import { codeOfReason, setAsideDetail } from "../../../core/storage/for-server.ts"
 import { builder } from "../builder.ts"
 import { defined, pageSize } from "../input.ts"
 import { arg } from "../mutation.ts"

@@ -1,6 +1,9 @@
-import { setAsideIn } from "../../../core/storage/letter-reason.ts"
-import type { ActionOutcome } from "../../../core/storage/operations/match-actions.ts"
-import type { DeliveryProgress, MatchDelivery } from "../../../core/storage/storage.ts"
+import {
+  type ActionOutcome,
+  type DeliveryProgress,
+  type MatchDelivery,
+  setAsideIn,
+} from "../../../core/storage/for-server.ts"
 import { builder } from "../builder.ts"
 import { ActionDeliveryStateType } from "./action-delivery.ts"
 import { DeliveryKindType } from "./dead-letter.ts"

@@ -1,5 +1,5 @@
-import type { Explanation } from "../../../core/history/explain/explanation.ts"
-import { Resources } from "../../../core/services/resources.ts"
+import type { Explanation } from "../../../core/history/explain/for-server.ts"
+import { Resources } from "../../../core/services/for-server.ts"
 import { builder } from "../builder.ts"
 import { blockNumber, defined } from "../input.ts"
 import { readPage } from "../run.ts"

@@ -1,5 +1,4 @@
-import { type Fault, rowOf } from "../../../core/services/health/faults/fault.ts"
-import { faults } from "../../../core/services/health/faults/faults.ts"
+import { type Fault, faults, rowOf } from "../../../core/services/for-server.ts"
 import { builder } from "../builder.ts"
 import { readPage } from "../run.ts"
 import { SeverityType } from "./severity.ts"

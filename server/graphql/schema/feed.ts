@@ -1,14 +1,14 @@
 import { Effect, Stream } from "effect"
 import { GraphQLError } from "graphql"
-import type { Severity } from "../../../core/model/message.ts"
+import type { Severity } from "../../../core/model/for-server.ts"
 import {
   type CheckpointAdvanced,
   Feed,
   type FeedItem,
   type MatchEmitted,
   type MatchRetracted,
-} from "../../../core/services/feed.ts"
-import { Resources } from "../../../core/services/resources.ts"
+  Resources,
+} from "../../../core/services/for-server.ts"
 import { hasScope, monitorsOf } from "../../access/caller.ts"
 import { builder, type GraphqlContext } from "../builder.ts"
 import { defined } from "../input.ts"

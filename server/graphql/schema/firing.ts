@@ -1,4 +1,4 @@
-import { Feed, type FiringMonitor, type FiringMonitors } from "../../../core/services/feed.ts"
+import { Feed, type FiringMonitor, type FiringMonitors } from "../../../core/services/for-server.ts"
 import { batched, batchedDetail, READS_DATABASE } from "../batches.ts"
 import { builder } from "../builder.ts"
 import { pageSize } from "../input.ts"

@@ -1,6 +1,6 @@
 import { Record } from "effect"
-import type { GateDefinition } from "../../../core/model/policy.ts"
-import { resolveGate } from "../../../core/rules/gates/resolve-gate.ts"
+import type { GateDefinition } from "../../../core/model/for-server.ts"
+import { resolveGate } from "../../../core/rules/gates/for-server.ts"
 import { builder } from "../builder.ts"
 import type { InputFields } from "../input.ts"
 import { type InputField, inputTypes } from "../resource-mutations.ts"

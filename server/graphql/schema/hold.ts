@@ -1,5 +1,5 @@
-import type { Hold, Released } from "../../../core/model/hold/hold.ts"
-import { Resources } from "../../../core/services/resources.ts"
+import type { Hold, Released } from "../../../core/model/for-server.ts"
+import { Resources } from "../../../core/services/for-server.ts"
 import { builder } from "../builder.ts"
 import { arg, mutation } from "../mutation.ts"
 import { run } from "../run.ts"

@@ -1,5 +1,5 @@
-import type { Holding } from "../../../core/alarms/contracts/holdings.ts"
-import { Resources } from "../../../core/services/resources.ts"
+import type { Holding } from "../../../core/alarms/for-server.ts"
+import { Resources } from "../../../core/services/for-server.ts"
 import { builder } from "../builder.ts"
 import { pageSize } from "../input.ts"
 import { readPage } from "../run.ts"

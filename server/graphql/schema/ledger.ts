@@ -1,19 +1,18 @@
 /* What `blockwatcher reconcile` reads besides backtests. The listings are subscriptions, so that they can be of any length. */
 import { Effect, Option, Schema, Stream } from "effect"
-import { Actions } from "../../../core/actions/actions.ts"
-import type { AppliedMatch } from "../../../core/actions/operate/applied-matches.ts"
-import { BY_HAND_FIELD } from "../../../core/actions/repair/survey.ts"
-import type { DeliveredMatch } from "../../../core/history/feed/lookups.ts"
-import { placeOf } from "../../../core/model/event-place.ts"
-import { SET_ASIDE_REASONS } from "../../../core/model/set-aside.ts"
-import type { Match } from "../../../core/model/sink-event.ts"
-import { Feed } from "../../../core/services/feed.ts"
-import { Resources } from "../../../core/services/resources.ts"
-import type { BlockFate, CreditFate } from "../../../core/services/trials/evidence.ts"
-import { deadLetterId } from "../../../core/storage/dead-letter-id.ts"
-import type { SetAsidePayment } from "../../../core/storage/operations/set-aside/payments.ts"
+import { Actions, type AppliedMatch, BY_HAND_FIELD } from "../../../core/actions/for-server.ts"
+import type { DeliveredMatch } from "../../../core/history/feed/for-server.ts"
+import {
+  factsOf,
+  type Match,
+  type MatchFacts,
+  placeOf,
+  SET_ASIDE_REASONS,
+  type Transfer,
+} from "../../../core/model/for-server.ts"
+import { type BlockFate, type CreditFate, Feed, Resources } from "../../../core/services/for-server.ts"
+import { deadLetterId, type SetAsidePayment } from "../../../core/storage/for-server.ts"
 import { hasScope } from "../../access/caller.ts"
-import { factsOf, type MatchFacts, type Transfer } from "../../../core/model/match-facts.ts"
 import { builder } from "../builder.ts"
 import { invalid } from "../errors.ts"
 import { blockNumber, MAX_PAGE, requireCount } from "../input.ts"

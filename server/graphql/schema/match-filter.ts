@@ -1,6 +1,6 @@
 import type { InputShapeFromFields } from "@pothos/core"
-import { searchProblem } from "../../../core/history/feed/search-term.ts"
-import type { MatchFilter } from "../../../core/services/feed.ts"
+import { searchProblem } from "../../../core/history/feed/for-server.ts"
+import type { MatchFilter } from "../../../core/services/for-server.ts"
 import { invalid } from "../errors.ts"
 import { defined } from "../input.ts"
 import { arg } from "../mutation.ts"

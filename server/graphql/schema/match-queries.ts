@@ -1,13 +1,13 @@
 import { Effect } from "effect"
-import { awaitSlice } from "../../../core/history/feed/time-slices.ts"
+import { awaitSlice } from "../../../core/history/feed/for-server.ts"
 import {
   type AlertPage,
   Feed,
   type FoundMatch,
   type MatchHistory,
   type MatchPage,
-} from "../../../core/services/feed.ts"
-import type { MatchDelivery } from "../../../core/storage/storage.ts"
+} from "../../../core/services/for-server.ts"
+import type { MatchDelivery } from "../../../core/storage/for-server.ts"
 import { monitorsOf } from "../../access/caller.ts"
 import { batchedDetail } from "../batches.ts"
 import { builder, type GraphqlContext } from "../builder.ts"

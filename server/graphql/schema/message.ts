@@ -1,6 +1,6 @@
 import type { Effect } from "effect"
 import { type GraphQLResolveInfo, OperationTypeNode } from "graphql"
-import type { Message, MessageAmount, MessageField, MessageLink } from "../../../core/model/message.ts"
+import type { Message, MessageAmount, MessageField, MessageLink } from "../../../core/model/for-server.ts"
 import { builder, type GraphqlContext } from "../builder.ts"
 import type { EngineError } from "../errors.ts"
 import { readPage, run } from "../run.ts"

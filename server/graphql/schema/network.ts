@@ -1,6 +1,6 @@
 import { Effect, Struct } from "effect"
-import { NetworkDefinition } from "../../../core/model/resource.ts"
-import { type NetworkState, Resources } from "../../../core/services/resources.ts"
+import { NetworkDefinition } from "../../../core/model/for-server.ts"
+import { type NetworkState, Resources } from "../../../core/services/for-server.ts"
 import { builder } from "../builder.ts"
 import { DISCARD } from "../input.ts"
 import { arg, mutation } from "../mutation.ts"

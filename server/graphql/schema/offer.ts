@@ -1,11 +1,18 @@
 import { Effect, Predicate, Record } from "effect"
-import type { PresetAdvice, PresetValues } from "../../../core/plugin/contract/preset.ts"
-import { newNames } from "../../../core/alarms/presets/offers/names.ts"
-import type { Offer, OfferedMonitor, Offers } from "../../../core/alarms/presets/offers/offers.ts"
-import { askedCandidate, makeOffers, suggestedCandidates } from "../../../core/alarms/presets/offers/offers.ts"
-import { type Outlook, outlookOf } from "../../../core/alarms/presets/offers/outlook.ts"
-import type { InspectionView } from "../../../core/alarms/presets/presets.ts"
-import { Resources } from "../../../core/services/resources.ts"
+import type { PresetAdvice, PresetValues } from "../../../core/plugin/for-server.ts"
+import {
+  askedCandidate,
+  type InspectionView,
+  makeOffers,
+  newNames,
+  type Offer,
+  type OfferedMonitor,
+  type Offers,
+  type Outlook,
+  outlookOf,
+  suggestedCandidates,
+} from "../../../core/alarms/for-server.ts"
+import { Resources } from "../../../core/services/for-server.ts"
 import { builder } from "../builder.ts"
 import { invalid } from "../errors.ts"
 import { requireCount, toMonitorInput } from "../input.ts"

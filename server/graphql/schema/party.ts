@@ -1,4 +1,4 @@
-import type { Party } from "../../../core/plugin/contract/preset.ts"
+import type { Party } from "../../../core/plugin/for-server.ts"
 import { builder } from "../builder.ts"
 
 const ObeyedType = builder.enumType("Obeyed", {

@@ -1,5 +1,5 @@
-import { Resources } from "../../../core/services/resources.ts"
-import type { PluginReport } from "../../../core/plugin/registry.ts"
+import { Resources } from "../../../core/services/for-server.ts"
+import type { PluginReport } from "../../../core/plugin/for-server.ts"
 import { builder, type GraphqlContext } from "../builder.ts"
 import { fieldNameOf } from "../plugin-inputs/input-types.ts"
 import { readPage, run } from "../run.ts"

@@ -1,6 +1,7 @@
-import type { InspectedProxy, PresetParameter } from "../../../core/plugin/contract/preset.ts"
-import type { GeneratedMonitor, InspectionView, PresetView, Suggestion } from "../../../core/alarms/presets/presets.ts"
-import { Resources } from "../../../core/services/resources.ts"
+import type { InspectedProxy, PresetParameter } from "../../../core/plugin/for-server.ts"
+import type { GeneratedMonitor, InspectionView, PresetView, Suggestion } from "../../../core/alarms/for-server.ts"
+import { Resources } from "../../../core/services/for-server.ts"
+import { loadYamlWriter } from "../../../core/definitions/for-server.ts"
 import { builder } from "../builder.ts"
 import { toMonitorInput } from "../input.ts"
 import { readPage, run } from "../run.ts"
@@ -46,8 +47,7 @@ const GeneratedMonitorType = builder.objectRef<GeneratedMonitor>("GeneratedMonit
     }),
     yaml: t.string({
       description: "The monitor as a seed file with comments.",
-      resolve: async ({ definition, comments }) =>
-        (await import("../../../core/definitions/seeds/write.ts")).seedYaml(definition, comments),
+      resolve: async ({ definition, comments }) => (await loadYamlWriter()).seedYaml(definition, comments),
     }),
     warning: t.string({
       nullable: true,

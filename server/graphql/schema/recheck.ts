@@ -1,10 +1,6 @@
 import { GRAPHQL_MAX_INT } from "graphql"
-import type {
-  RecheckedMonitor,
-  RecheckReport,
-  UncheckedRange,
-} from "../../../core/runtime/network/rereads/recheck/report.ts"
-import { Resources } from "../../../core/services/resources.ts"
+import type { RecheckedMonitor, RecheckReport, UncheckedRange } from "../../../core/runtime/network/for-server.ts"
+import { Resources } from "../../../core/services/for-server.ts"
 import { builder } from "../builder.ts"
 import { invalid } from "../errors.ts"
 import { defined } from "../input.ts"

@@ -1,5 +1,5 @@
-import type { RecognisedNode } from "../../../core/plugin/contract/recognised-node.ts"
-import { Resources } from "../../../core/services/resources.ts"
+import type { RecognisedNode } from "../../../core/plugin/for-server.ts"
+import { Resources } from "../../../core/services/for-server.ts"
 import { builder } from "../builder.ts"
 import { readPage } from "../run.ts"
 import { needs } from "../scopes.ts"

@@ -1,4 +1,4 @@
-import type { MonitorView, NetworkView } from "../../../core/services/resources.ts"
+import type { MonitorView, NetworkView } from "../../../core/services/for-server.ts"
 import { builder } from "../builder.ts"
 
 /** Types that refer to each other; each is implemented in its own file. */

@@ -1,5 +1,9 @@
-import { Resources } from "../../../core/services/resources.ts"
-import type { RewindCause, RewindPreview, RewindWarning } from "../../../core/services/resources/rewind-warnings.ts"
+import {
+  Resources,
+  type RewindCause,
+  type RewindPreview,
+  type RewindWarning,
+} from "../../../core/services/for-server.ts"
 import { builder } from "../builder.ts"
 import { arg, mutation } from "../mutation.ts"
 import { readPage } from "../run.ts"

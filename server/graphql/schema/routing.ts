@@ -1,6 +1,12 @@
 import { Effect, Struct } from "effect"
-import { endOf, RouteDefinition, SilenceDefinition, type SilenceMatch, startOf } from "../../../core/model/routing.ts"
-import { Resources, type RouteView, type SilenceView } from "../../../core/services/resources.ts"
+import {
+  RouteDefinition,
+  SilenceDefinition,
+  silenceEnd,
+  type SilenceMatch,
+  silenceStart,
+} from "../../../core/model/for-server.ts"
+import { Resources, type RouteView, type SilenceView } from "../../../core/services/for-server.ts"
 import { builder } from "../builder.ts"
 import type { InputFields } from "../input.ts"
 import { arg, mutation } from "../mutation.ts"
@@ -96,9 +102,9 @@ export const SilenceType = builder.objectRef<SilenceView>("Silence").implement({
       type: "DateTime",
       nullable: true,
       description: "When it starts. Null: when it was stored.",
-      resolve: (silence) => (silence.from === undefined ? null : startOf(silence)),
+      resolve: (silence) => (silence.from === undefined ? null : silenceStart(silence)),
     }),
-    until: t.field({ type: "DateTime", description: "When it ends.", resolve: endOf }),
+    until: t.field({ type: "DateTime", description: "When it ends.", resolve: silenceEnd }),
     comment: t.exposeString("comment", { nullable: true, description: "Why it exists." }),
     sinks: t.field({
       type: [SinkType],

@@ -1,4 +1,4 @@
-import { Activity, type StreamScan } from "../../../core/services/activity.ts"
+import { Activity, type StreamScan } from "../../../core/services/for-server.ts"
 import { builder } from "../builder.ts"
 import { readPage } from "../run.ts"
 

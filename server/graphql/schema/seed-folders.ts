@@ -1,14 +1,19 @@
 import { Context, Effect, Predicate } from "effect"
-import { Conflict, NotFound } from "../../../core/definitions/error.ts"
-import type { AbiFile } from "../../../core/definitions/seeds/abi-file.ts"
-import type { Difference } from "../../../core/definitions/seeds/differences.ts"
-import type { ExportedSeed, SecretVariable } from "../../../core/definitions/seeds/export.ts"
-import type { SeedChange, SeedPlan, ValueCounts } from "../../../core/definitions/seeds/plan.ts"
-import { revisionOf } from "../../../core/model/canonical.ts"
-import { jsonSize } from "../../../core/model/json-size.ts"
-import type { ResourceKind } from "../../../core/model/resource.ts"
-import { Resources } from "../../../core/services/resources.ts"
-import { draftSeed } from "../../../core/services/resources/seed-folders.ts"
+import {
+  type AbiFile,
+  Conflict,
+  type Difference,
+  draftSeed,
+  type ExportedSeed,
+  loadYamlWriter,
+  NotFound,
+  type SecretVariable,
+  type SeedChange,
+  type SeedPlan,
+  type ValueCounts,
+} from "../../../core/definitions/for-server.ts"
+import { jsonSize, type ResourceKind, revisionOf } from "../../../core/model/for-server.ts"
+import { Resources } from "../../../core/services/for-server.ts"
 import { builder, type GraphqlContext } from "../builder.ts"
 import { toDefinition } from "../definition.ts"
 import { invalid } from "../errors.ts"
@@ -87,7 +92,7 @@ const pageOf = Effect.fnUntraced(function* (after: string | null) {
 
 /** A seed's definition as YAML. The library is loaded when it is first needed. */
 const yamlOf = ({ definition }: Pick<ExportedSeed, "definition">) =>
-  Effect.promise(async () => (await import("../../../core/definitions/seeds/write.ts")).seedYaml(definition))
+  Effect.promise(async () => (await loadYamlWriter()).seedYaml(definition))
 
 const listSeed = Effect.fnUntraced(function* (id: string) {
   const list = (yield* (yield* Resources).lists).find((one) => one.id === id)

@@ -1,4 +1,4 @@
-import type { Problem } from "../../../core/model/problem.ts"
+import type { Problem } from "../../../core/model/for-server.ts"
 import { type RefusedSeeds, SeedStatus } from "../../seeds/status.ts"
 import { builder } from "../builder.ts"
 import { run } from "../run.ts"

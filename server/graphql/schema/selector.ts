@@ -1,4 +1,4 @@
-import { Resources } from "../../../core/services/resources.ts"
+import { Resources } from "../../../core/services/for-server.ts"
 import { builder } from "../builder.ts"
 import { readPage } from "../run.ts"
 

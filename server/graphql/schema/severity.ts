@@ -1,4 +1,4 @@
-import type { Severity } from "../../../core/model/message.ts"
+import type { Severity } from "../../../core/model/for-server.ts"
 import { builder } from "../builder.ts"
 import { invalid } from "../errors.ts"
 

@@ -1,6 +1,6 @@
-import { waitText } from "../../../core/model/confirmations.ts"
-import { Activity, type UnconfirmedMatches } from "../../../core/services/activity.ts"
-import type { Unconfirmed } from "../../../core/storage/storage.ts"
+import { waitText } from "../../../core/model/for-server.ts"
+import { Activity, type UnconfirmedMatches } from "../../../core/services/for-server.ts"
+import type { Unconfirmed } from "../../../core/storage/for-server.ts"
 import { builder, type GraphqlContext } from "../builder.ts"
 import { readPage } from "../run.ts"
 

@@ -1,5 +1,5 @@
-import type { MemberValues, ValuePoint, ValueSeries } from "../../../core/history/values/describe.ts"
-import { Resources } from "../../../core/services/resources.ts"
+import type { MemberValues, ValuePoint, ValueSeries } from "../../../core/history/values/for-server.ts"
+import { Resources } from "../../../core/services/for-server.ts"
 import { builder } from "../builder.ts"
 import { defined } from "../input.ts"
 import { readPage } from "../run.ts"

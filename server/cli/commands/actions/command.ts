@@ -1,6 +1,6 @@
 import { Effect, Option, Result } from "effect"
 import { Argument, Command, Flag } from "effect/cli"
-import { counted } from "../../../../core/base/format.ts"
+import { counted } from "../../../../core/base/for-server.ts"
 import { CommandFailed } from "../../client/command-failed.ts"
 import { common, each, print, send } from "../../client/command.ts"
 import { operation, type ResultOf } from "../../client/operation.ts"

@@ -1,6 +1,6 @@
 import { Console, Effect, Option } from "effect"
 import { Argument, Command, Prompt } from "effect/cli"
-import { counted } from "../../../../core/base/format.ts"
+import { counted } from "../../../../core/base/for-server.ts"
 import { failed } from "../../client/command-failed.ts"
 import { common, print, send } from "../../client/command.ts"
 import { operation, type ResultOf } from "../../client/operation.ts"

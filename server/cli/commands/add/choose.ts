@@ -1,6 +1,6 @@
 import { Console, Effect } from "effect"
 import { Prompt } from "effect/cli"
-import type { PresetParameter, PresetValues } from "../../../../core/plugin/contract/preset.ts"
+import type { PresetParameter, PresetValues } from "../../../../core/plugin/for-server.ts"
 import {
   askedCandidate,
   type Candidate,
@@ -13,7 +13,7 @@ import {
   type Subject,
   suggestedCandidates,
   takesMany,
-} from "../../../../core/alarms/presets/offers/offers.ts"
+} from "../../../../core/alarms/for-server.ts"
 import { CommandFailed, failed } from "../../client/command-failed.ts"
 import { ask, askText, askUntilAccepted } from "../../terminal/questions.ts"
 import { oneLine, table } from "../../terminal/table.ts"

@@ -1,5 +1,5 @@
-import { fileOf } from "../../../../core/definitions/seeds/origins.ts"
-import type { Existing } from "../../../../core/alarms/presets/offers/existing.ts"
+import { fileOf } from "../../../../core/definitions/for-server.ts"
+import type { Existing } from "../../../../core/alarms/for-server.ts"
 import { idOf, type ReadSeeds } from "../../runtime/offline.ts"
 import { originOf } from "./stamp.ts"
 

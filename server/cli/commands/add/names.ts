@@ -1,9 +1,9 @@
 import { Effect } from "effect"
 import { findNodeAtLocation, parseTree } from "jsonc-parser"
 import { isMap, isScalar, type YAMLMap } from "yaml"
-import { readSeedFiles } from "../../../../core/definitions/seeds/read.ts"
-import { canonicalJson } from "../../../../core/model/canonical.ts"
-import type { Names } from "../../../../core/alarms/presets/offers/names.ts"
+import { readSeedFiles } from "../../../../core/definitions/for-server.ts"
+import { canonicalJson } from "../../../../core/model/for-server.ts"
+import type { Names } from "../../../../core/alarms/for-server.ts"
 import {
   definitionIn,
   endOf,

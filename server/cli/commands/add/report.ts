@@ -1,11 +1,18 @@
 import { Effect, Record } from "effect"
-import { shellWord } from "../../../../core/base/text.ts"
-import type { Inspection, PresetValues } from "../../../../core/plugin/contract/preset.ts"
-import type { ExistingMonitor, PlacedMonitor, PresetOrigin } from "../../../../core/alarms/presets/offers/existing.ts"
-import { hasLevels } from "../../../../core/alarms/presets/offers/former-limits.ts"
-import { isDue, type Offer, type Subject, valuesText } from "../../../../core/alarms/presets/offers/offers.ts"
-import { outlookOf } from "../../../../core/alarms/presets/offers/outlook.ts"
-import { blindSpotsInWatch } from "../../../../core/alarms/watches/profile.ts"
+import { shellWord } from "../../../../core/base/for-server.ts"
+import type { Inspection, PresetValues } from "../../../../core/plugin/for-server.ts"
+import {
+  blindSpotsInWatch,
+  type ExistingMonitor,
+  hasLevels,
+  isDue,
+  type Offer,
+  outlookOf,
+  type PlacedMonitor,
+  type PresetOrigin,
+  type Subject,
+  valuesText,
+} from "../../../../core/alarms/for-server.ts"
 import { idOf, type ReadSeeds, sinksIn } from "../../runtime/offline.ts"
 import { oneLine } from "../../terminal/table.ts"
 import type { WatchSeed } from "../watch/file.ts"

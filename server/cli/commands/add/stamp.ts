@@ -1,6 +1,6 @@
 import { hash } from "node:crypto"
 import { Option, Schema } from "effect"
-import type { ExistingMonitor } from "../../../../core/alarms/presets/offers/existing.ts"
+import type { ExistingMonitor } from "../../../../core/alarms/for-server.ts"
 import { EDITOR_LINE } from "../schema/editor-line.ts"
 
 /* A generated file ends with comments that say what it was made from, and show whether it was edited. */

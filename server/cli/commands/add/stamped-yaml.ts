@@ -1,7 +1,9 @@
-import { seedYaml } from "../../../../core/definitions/seeds/write.ts"
-import type { PlacedMonitor } from "../../../../core/alarms/presets/offers/existing.ts"
+import { loadYamlWriter } from "../../../../core/definitions/for-server.ts"
+import type { PlacedMonitor } from "../../../../core/alarms/for-server.ts"
 import { EDITOR_LINE, editorLine } from "../schema/editor-line.ts"
 import { checksumOf } from "./stamp.ts"
+
+const { seedYaml } = await loadYamlWriter()
 
 /**
  * The text of a generated monitor's file, which ends with its origin and checksum.

@@ -1,8 +1,6 @@
 import { Effect, Predicate } from "effect"
-import type { PlacedMonitor } from "../../../../core/alarms/presets/offers/existing.ts"
-import type { Subject } from "../../../../core/alarms/presets/offers/offers.ts"
-import { previewMonitors } from "../../../../core/alarms/watches/candidates.ts"
-import { pastedId } from "../../../../core/base/explorer-link.ts"
+import { type PlacedMonitor, previewMonitors, type Subject } from "../../../../core/alarms/for-server.ts"
+import { pastedId } from "../../../../core/base/for-server.ts"
 import type { WatchSeed } from "../watch/file.ts"
 
 /** All strings within a selector, at any depth. Each source has its own keys for addresses. */

@@ -1,4 +1,4 @@
-import { formatCount } from "../../../../core/base/format.ts"
+import { formatCount } from "../../../../core/base/for-server.ts"
 import { operation, type ResultOf } from "../../client/operation.ts"
 import { colour } from "../../terminal/colours.ts"
 import { oneLine } from "../../terminal/table.ts"

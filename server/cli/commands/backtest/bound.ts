@@ -1,6 +1,6 @@
 import { Effect, Option } from "effect"
-import type { BacktestRange } from "../../../../core/history/backtest/range.ts"
-import { normaliseTime, parseTime } from "../../../../core/model/time.ts"
+import type { BacktestRange } from "../../../../core/history/backtest/for-server.ts"
+import { normaliseTime, parseTime } from "../../../../core/model/for-server.ts"
 import { CommandFailed } from "../../client/command-failed.ts"
 import { blockOf } from "../../flags/block-flag.ts"
 

@@ -1,8 +1,7 @@
-import type { BacktestProgress } from "../../../../core/history/backtest/items.ts"
-import { formatCount } from "../../../../core/base/format.ts"
-import { durationMs } from "../../../../core/model/duration.ts"
+import type { BacktestProgress } from "../../../../core/history/backtest/for-server.ts"
+import { formatCount } from "../../../../core/base/for-server.ts"
+import { durationMs, type PositionNoun } from "../../../../core/model/for-server.ts"
 import type { ShownMatch } from "./items.ts"
-import type { PositionNoun } from "../../../../core/model/position-noun.ts"
 
 const ROWS = 14
 const BAR = 40

@@ -1,8 +1,8 @@
 import type { Effect, Stream } from "effect"
-import type { BacktestProgress, BacktestSkipped } from "../../../../core/history/backtest/items.ts"
-import type { Seed } from "../../../../core/definitions/seeds/read.ts"
+import type { BacktestProgress, BacktestSkipped } from "../../../../core/history/backtest/for-server.ts"
+import type { Seed } from "../../../../core/definitions/for-server.ts"
 import type { CommandFailed } from "../../client/command-failed.ts"
-import type { PositionNoun } from "../../../../core/model/position-noun.ts"
+import type { PositionNoun } from "../../../../core/model/for-server.ts"
 
 export interface ShownMatch {
   readonly _tag: "BacktestMatch"

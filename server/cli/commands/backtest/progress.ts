@@ -1,9 +1,9 @@
 import { Clock, Console, Effect } from "effect"
-import { backgroundJob } from "../../../../core/plugin/background-job.ts"
-import type { BacktestProgress } from "../../../../core/history/backtest/items.ts"
-import { counted, formatCount } from "../../../../core/base/format.ts"
+import { backgroundJob } from "../../../../core/plugin/for-server.ts"
+import type { BacktestProgress } from "../../../../core/history/backtest/for-server.ts"
+import { counted, formatCount } from "../../../../core/base/for-server.ts"
 import { oneLine } from "../../terminal/table.ts"
-import type { PositionNoun } from "../../../../core/model/position-noun.ts"
+import type { PositionNoun } from "../../../../core/model/for-server.ts"
 
 type Progress = Pick<BacktestProgress, "scanned" | "total" | "matches" | "waitingFor"> & {
   readonly noun?: PositionNoun

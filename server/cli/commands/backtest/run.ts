@@ -1,6 +1,5 @@
 import { Console, Effect, Option, Stream } from "effect"
-import type { SavedTest } from "../../../../core/history/backtest/items.ts"
-import { type BacktestRange, checkRange } from "../../../../core/history/backtest/range.ts"
+import { type BacktestRange, checkRange, type SavedTest } from "../../../../core/history/backtest/for-server.ts"
 import { CommandFailed } from "../../client/command-failed.ts"
 import { isServerUp } from "../../client/is-up.ts"
 import { configuredSeeds } from "../../terminal/hints.ts"

@@ -1,11 +1,11 @@
 import { Effect } from "effect"
 import { capitalize } from "effect/String"
-import type { BacktestProgress } from "../../../../core/history/backtest/items.ts"
-import { counted, formatCount } from "../../../../core/base/format.ts"
+import type { BacktestProgress } from "../../../../core/history/backtest/for-server.ts"
+import { counted, formatCount } from "../../../../core/base/for-server.ts"
 import { oneLine } from "../../terminal/table.ts"
 import { Histogram, timeText } from "./histogram.ts"
 import type { Item, ShownMatch, Skipped } from "./items.ts"
-import type { PositionNoun } from "../../../../core/model/position-noun.ts"
+import type { PositionNoun } from "../../../../core/model/for-server.ts"
 
 const NEWEST = 5
 

@@ -1,11 +1,11 @@
 import { Effect, Predicate, References, Stream } from "effect"
-import { RANGE } from "../../../../core/history/backtest/items.ts"
+import { RANGE } from "../../../../core/history/backtest/for-server.ts"
 import type { BacktestItem, BacktestRange } from "../../../../core/index.ts"
 import { CommandFailed } from "../../client/command-failed.ts"
 import { idOf, openSeeds, resourcesWith } from "../../runtime/offline.ts"
 import type { Item, Named, Run } from "./items.ts"
 import { refusedSeed } from "./monitor-file.ts"
-import { positionNoun } from "../../../../core/model/position-noun.ts"
+import { positionNoun } from "../../../../core/model/for-server.ts"
 
 /** The backtests of an engine in memory that never starts. */
 export const withSeeds = Effect.fnUntraced(

@@ -5,7 +5,7 @@
  */
 import { Effect } from "effect"
 import { Resources } from "../../../../core/index.ts"
-import { endOf } from "../../../../core/model/cursor.ts"
+import { endOf } from "../../../../core/model/for-server.ts"
 import { DEVNET_URLS } from "../../../environment/values.ts"
 
 const MOVE_START = { moveStart: true }

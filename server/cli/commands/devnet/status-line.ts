@@ -1,6 +1,6 @@
 import { Effect, Schedule } from "effect"
 import { Feed, Resources } from "../../../../core/index.ts"
-import { backgroundJob } from "../../../../core/plugin/background-job.ts"
+import { backgroundJob } from "../../../../core/plugin/for-server.ts"
 import { StatusLine } from "../../../logging/status-line.ts"
 import { oneLine } from "../../terminal/table.ts"
 

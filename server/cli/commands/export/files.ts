@@ -1,9 +1,6 @@
 import { Effect } from "effect"
-import type { ExportedSeed } from "../../../../core/definitions/seeds/export.ts"
-import { toSeed } from "../../../../core/definitions/seeds/keys.ts"
-import { mistakesOf, readSeedFiles } from "../../../../core/definitions/seeds/read.ts"
-import { canonicalJson, revisionOf } from "../../../../core/model/canonical.ts"
-import { pluralOf, type ResourceKind } from "../../../../core/model/resource.ts"
+import { type ExportedSeed, mistakesOf, readSeedFiles, toSeed } from "../../../../core/definitions/for-server.ts"
+import { canonicalJson, pluralOf, type ResourceKind, revisionOf } from "../../../../core/model/for-server.ts"
 import { type NewFile, seedFile } from "../../files/new-files.ts"
 
 /** Matches the names of Windows' devices, which no file may have, with any extension. */

@@ -1,6 +1,6 @@
 import { Effect } from "effect"
 import { Argument, Command, Flag } from "effect/cli"
-import { NETWORK_PURPOSES } from "../../../../core/plugin/contract/recognised-node.ts"
+import { NETWORK_PURPOSES } from "../../../../core/plugin/for-server.ts"
 import { withHelp } from "../../terminal/help.ts"
 import { DESTINATION_NAMES } from "./destinations.ts"
 import { setFlag, yesFlag } from "../../terminal/questions.ts"

@@ -1,5 +1,5 @@
 import { Effect, Layer, Option, Result } from "effect"
-import { missingConsentOf } from "../../../../core/definitions/watches/consent.ts"
+import { missingConsentOf } from "../../../../core/definitions/for-server.ts"
 import {
   Egress,
   type NetworkPurpose,
@@ -7,8 +7,8 @@ import {
   type RecognisedNode,
   Secrets,
 } from "../../../../core/plugin/index.ts"
-import { builtInDirectories } from "../../../../core/plugin/loader/builtin.ts"
-import { Plugins } from "../../../../core/plugin/registry.ts"
+import { builtInDirectories } from "../../../../core/plugin/for-server.ts"
+import { Plugins } from "../../../../core/services/for-server.ts"
 import { failed } from "../../client/command-failed.ts"
 import { runtimeOptions } from "../../runtime/engine.ts"
 import { offlineEnvironment } from "../../runtime/offline.ts"

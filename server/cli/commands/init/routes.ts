@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from "node:util"
 import { Effect, FileSystem, Result } from "effect"
 import { parse } from "yaml"
-import type { Seed } from "../../../../core/definitions/seeds/read.ts"
+import type { Seed } from "../../../../core/definitions/for-server.ts"
 import { type NewFile, seedFileWithSchema } from "../../files/new-files.ts"
 import { idOf, type ReadSeeds } from "../../runtime/offline.ts"
 import { PROGRAM } from "../../terminal/hints.ts"

@@ -1,4 +1,4 @@
-import { isSecretReference } from "../../../../core/plugin/secrets.ts"
+import { isSecretReference } from "../../../../core/plugin/for-server.ts"
 import type { Variable } from "../../files/new-files.ts"
 
 /** Gives secrets the names under which `.env` will hold them. */

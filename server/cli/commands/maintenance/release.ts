@@ -1,6 +1,7 @@
 import { Effect, Option } from "effect"
 import { Command } from "effect/cli"
-import type { Released, ReleaseOptions } from "../../../../core/model/hold/hold.ts"
+import type { Released, ReleaseOptions } from "../../../../core/model/for-server.ts"
+import { loadMigrations, loadRelease } from "../../../../core/storage/for-server.ts"
 import { readAddress } from "../../client/address.ts"
 import { CommandFailed } from "../../client/command-failed.ts"
 import { common, print, send } from "../../client/command.ts"
@@ -35,11 +36,7 @@ const releaseWithoutServer = Effect.fnUntraced(function* (options: ReleaseOption
     (cause) => new CommandFailed({ cause, reason: `no server answers, and ${cause.message}, or pass --url` }),
   )
   const [{ needsUpgrade }, { storageLayer }, { releaseInDatabase }] = yield* Effect.promise(() =>
-    Promise.all([
-      import("../../../../core/storage/migrations/index.ts"),
-      import("../../runtime/storage.ts"),
-      import("../../../../core/storage/backup/release.ts"),
-    ]),
+    Promise.all([loadMigrations(), import("../../runtime/storage.ts"), loadRelease()]),
   )
   // Opening it would migrate it, and so lock the running release out.
   if (needsUpgrade(executed))

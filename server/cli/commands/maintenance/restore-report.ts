@@ -1,11 +1,9 @@
 import { tmpdir } from "node:os"
 import { dirname } from "node:path"
-import { counted, formatTime } from "../../../../core/base/format.ts"
-import { nextOf } from "../../../../core/model/cursor.ts"
-import type { Hold } from "../../../../core/model/hold/hold.ts"
-import { endOf } from "../../../../core/model/routing.ts"
-import { rewindCommand } from "../../../../core/runtime/network/rewind-command.ts"
-import type { Restored, RestoredNetwork } from "../../../../core/storage/backup/restore.ts"
+import { counted, formatTime } from "../../../../core/base/for-server.ts"
+import { type Hold, nextOf, silenceEnd } from "../../../../core/model/for-server.ts"
+import { rewindCommand } from "../../../../core/runtime/network/for-server.ts"
+import type { Restored, RestoredNetwork } from "../../../../core/storage/for-server.ts"
 import { PROGRAM } from "../../terminal/hints.ts"
 import { selectedBy } from "../silence/scope.ts"
 import { describeSteps } from "./steps.ts"
@@ -45,7 +43,7 @@ function* describeConsequences(restored: Restored): Iterable<string> {
     const { id, match, sinks, from } = silence
     const destinations = sinks?.join(", ") ?? "all destinations"
     const start = from === undefined ? "" : `, starting at ${formatTime(Date.parse(from))},`
-    yield `Warning: silence ${id} keeps the matches of ${selectedBy(match)} from ${destinations}${start} until ${formatTime(endOf(silence))}.`
+    yield `Warning: silence ${id} keeps the matches of ${selectedBy(match)} from ${destinations}${start} until ${formatTime(silenceEnd(silence))}.`
   }
   if (restored.silences.length > 0) yield `  To end a silence, start the server and run: ${PROGRAM} silence --end ID`
 }

@@ -1,10 +1,8 @@
 /* Reads the chain's side of a comparison, through the server's nodes. */
 import { Clock, Effect, Schedule, Stream } from "effect"
-import { counted } from "../../../../core/base/format.ts"
-import type { BacktestRange } from "../../../../core/history/backtest/range.ts"
-import { placeOf } from "../../../../core/model/event-place.ts"
-import type { Match } from "../../../../core/model/sink-event.ts"
-import { factsOf, isToSelf, plainTransferOf } from "../../../../core/model/match-facts.ts"
+import { counted } from "../../../../core/base/for-server.ts"
+import type { BacktestRange } from "../../../../core/history/backtest/for-server.ts"
+import { factsOf, isToSelf, type Match, placeOf, plainTransferOf } from "../../../../core/model/for-server.ts"
 import { makeProgressLine } from "../backtest/progress.ts"
 import { follow } from "../../client/ask.ts"
 import { type CommandFailed, failed } from "../../client/command-failed.ts"

@@ -1,6 +1,6 @@
 import { Effect, Option } from "effect"
 import { Command, Flag } from "effect/cli"
-import { periodMs } from "../../../../core/model/duration.ts"
+import { periodMs } from "../../../../core/model/for-server.ts"
 import { readAddress } from "../../client/address.ts"
 import { failed } from "../../client/command-failed.ts"
 import { common, print } from "../../client/command.ts"

@@ -16,7 +16,7 @@
  * the retraction of block 13 has failed.
  */
 import { Effect } from "effect"
-import type { MatchFacts } from "../../../../core/model/match-facts.ts"
+import type { MatchFacts } from "../../../../core/model/for-server.ts"
 import { isWithin } from "./chain.ts"
 import { readProgress, readSetAside, readStored, type Stored } from "./deliveries.ts"
 import type { Evidence, Sides } from "./evidence.ts"

@@ -1,8 +1,7 @@
 /* Reads what the runtime has stored about the blocks that differ, and tells how far each match has come. */
 import { Array as Arr, Clock, Effect, Stream } from "effect"
-import type { Match } from "../../../../core/model/sink-event.ts"
-import { OUTBOX_SINK, recipientOfAction } from "../../../../core/storage/events.ts"
-import { factsOf } from "../../../../core/model/match-facts.ts"
+import { factsOf, type Match } from "../../../../core/model/for-server.ts"
+import { OUTBOX_SINK, recipientOfAction } from "../../../../core/storage/for-server.ts"
 import { ask, follow } from "../../client/ask.ts"
 import { operation, type ResultOf } from "../../client/operation.ts"
 import type { Evidenced } from "./fates.ts"

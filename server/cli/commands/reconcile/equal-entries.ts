@@ -1,5 +1,5 @@
 /* Tells which entries of a ledger report equal events of one transaction, where no payment's id tells them apart. */
-import { areTwins, type MatchFacts } from "../../../../core/model/match-facts.ts"
+import { areTwins, type MatchFacts } from "../../../../core/model/for-server.ts"
 import type { Entry } from "./ledger.ts"
 
 export interface Equals {

@@ -1,5 +1,5 @@
 /* What a comparison of a ledger with the chain has read. `compare.ts` gathers it. */
-import type { MatchFacts } from "../../../../core/model/match-facts.ts"
+import type { MatchFacts } from "../../../../core/model/for-server.ts"
 import type { Found } from "./chain.ts"
 import type { AsideRecord, Stored } from "./deliveries.ts"
 import type { Snapshot } from "./ledger.ts"

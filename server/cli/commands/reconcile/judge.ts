@@ -13,7 +13,7 @@
  * credit of 700 from block 100, which a reorg has replaced. If the transaction pays 700 again in block 101, the credit is
  * right. If it is in no block, the credit is orphaned. If no node can tell whether block 100 stands, it is undecided.
  */
-import type { Transfer } from "../../../../core/model/match-facts.ts"
+import type { Transfer } from "../../../../core/model/for-server.ts"
 import type { Found } from "./chain.ts"
 import { MAX_AGE_MS, type Stored } from "./deliveries.ts"
 import type { BlockFate } from "./fates.ts"

@@ -1,7 +1,7 @@
 /* Reads the ledger's side of a comparison: exported rows, or the matches that an action has applied. */
 import { fstatSync, statSync } from "node:fs"
 import { Clock, Effect, Result, Stream } from "effect"
-import type { MatchFacts, Transfer } from "../../../../core/model/match-facts.ts"
+import type { MatchFacts, Transfer } from "../../../../core/model/for-server.ts"
 import { follow } from "../../client/ask.ts"
 import { type CommandFailed, failed } from "../../client/command-failed.ts"
 import { operation } from "../../client/operation.ts"

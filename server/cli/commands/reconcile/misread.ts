@@ -3,7 +3,7 @@
  * Only rows that differ are refused: a user's source may have any text for an asset, and old rows may be negative.
  */
 import { Effect } from "effect"
-import { oneLine } from "../../../../core/base/defang.ts"
+import { oneLine } from "../../../../core/base/for-server.ts"
 import type { Entry, Snapshot } from "./ledger.ts"
 import { contentOf, wrongColumns } from "./pairing.ts"
 import { refusalOf } from "./rows.ts"

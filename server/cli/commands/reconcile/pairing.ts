@@ -1,5 +1,5 @@
 /* Pairs the entries of a ledger with the payments on the chain, one to one. */
-import type { MatchFacts, Transfer } from "../../../../core/model/match-facts.ts"
+import type { MatchFacts, Transfer } from "../../../../core/model/for-server.ts"
 import type { Found } from "./chain.ts"
 import type { Entry } from "./ledger.ts"
 import { meansCoin } from "./rows/assets.ts"

@@ -1,6 +1,6 @@
 /* Says how each kind of difference is mended. No command that it names may credit a payment twice. */
 import { Array as Arr, Struct } from "effect"
-import { shellWord } from "../../../../core/base/text.ts"
+import { shellWord } from "../../../../core/base/for-server.ts"
 import { isWithin } from "./chain.ts"
 import { indexBy } from "./pairing.ts"
 import type { Cause, Remedy } from "./report.ts"

@@ -1,5 +1,5 @@
 /* The request and the result of `reconcile`. `--json` prints the `Report`. */
-import type { BacktestRange } from "../../../../core/history/backtest/range.ts"
+import type { BacktestRange } from "../../../../core/history/backtest/for-server.ts"
 import type { NamedColumns } from "./rows/columns.ts"
 
 export interface Request {

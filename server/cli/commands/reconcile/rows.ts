@@ -1,8 +1,6 @@
 /* Reads the rows of a ledger, as databases and spreadsheets export them. */
 import { Effect, Result } from "effect"
-import { decodeTable } from "../../../../core/base/decode-text.ts"
-import { oneLine } from "../../../../core/base/defang.ts"
-import { formatCount } from "../../../../core/base/format.ts"
+import { decodeTable, formatCount, oneLine } from "../../../../core/base/for-server.ts"
 import { failed } from "../../client/command-failed.ts"
 import { readInput } from "../../files/read-input.ts"
 import { isAddress, meansCoin } from "./rows/assets.ts"

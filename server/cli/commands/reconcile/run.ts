@@ -4,7 +4,7 @@
  * That reading uses receipts. Only a list's change with `afterHead` keeps its boundary in the backtest.
  */
 import { Console, Effect } from "effect"
-import { counted } from "../../../../core/base/format.ts"
+import { counted } from "../../../../core/base/for-server.ts"
 import type { Address } from "../../client/ask.ts"
 import type { CommandFailed } from "../../client/command-failed.ts"
 import { scan } from "./chain.ts"

@@ -1,6 +1,6 @@
 /* Turns verdicts into the report. */
-import { counted, formatCount } from "../../../../core/base/format.ts"
-import type { Transfer } from "../../../../core/model/match-facts.ts"
+import { counted, formatCount } from "../../../../core/base/for-server.ts"
+import type { Transfer } from "../../../../core/model/for-server.ts"
 import type { Scan } from "./chain.ts"
 import type { Comparison } from "./compare.ts"
 import type { Entry } from "./ledger.ts"

@@ -1,5 +1,5 @@
 /* Words a report for a terminal. */
-import { counted, formatCount } from "../../../../core/base/format.ts"
+import { counted, formatCount } from "../../../../core/base/for-server.ts"
 import { oneLine, table } from "../../terminal/table.ts"
 import type { Finding, Remedy, Report, SetAsidePayment, UncheckedCredit } from "./report.ts"
 

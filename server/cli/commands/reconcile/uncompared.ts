@@ -1,6 +1,6 @@
 /* Says what a comparison has left out. Each such sentence is a note of the report. */
-import { counted } from "../../../../core/base/format.ts"
-import type { Transfer } from "../../../../core/model/match-facts.ts"
+import { counted } from "../../../../core/base/for-server.ts"
+import type { Transfer } from "../../../../core/model/for-server.ts"
 import type { Comparison } from "./compare.ts"
 import { hasAsset } from "./pairing.ts"
 import type { Setting } from "./setting.ts"

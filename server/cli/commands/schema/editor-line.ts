@@ -1,4 +1,4 @@
-import type { ResourceKind } from "../../../../core/model/resource.ts"
+import type { ResourceKind } from "../../../../core/model/for-server.ts"
 import { schemaFileName } from "../../../seeds/schema-files.ts"
 
 /**

@@ -1,9 +1,14 @@
 import { randomBytes } from "node:crypto"
 import { Clock, Effect, Option, Record } from "effect"
-import { isLink, pastedId, readExplorerLink, readPrefixed, unwrapped } from "../../../../core/base/explorer-link.ts"
-import { formatTime } from "../../../../core/base/format.ts"
-import { periodMs } from "../../../../core/model/duration.ts"
-import { normaliseTime, parseTime } from "../../../../core/model/time.ts"
+import {
+  formatTime,
+  isLink,
+  pastedId,
+  readExplorerLink,
+  readPrefixed,
+  unwrapped,
+} from "../../../../core/base/for-server.ts"
+import { normaliseTime, parseTime, periodMs } from "../../../../core/model/for-server.ts"
 import { chainIdOf } from "../../../../plugins/sources/evm-rpc/chains/names.ts"
 import { failed } from "../../client/command-failed.ts"
 import { each, print, send } from "../../client/command.ts"

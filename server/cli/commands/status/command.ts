@@ -1,6 +1,6 @@
 import { Clock, Effect } from "effect"
 import { Command } from "effect/cli"
-import { counted } from "../../../../core/base/format.ts"
+import { counted } from "../../../../core/base/for-server.ts"
 import { failed } from "../../client/command-failed.ts"
 import { common, print } from "../../client/command.ts"
 import { withHelp } from "../../terminal/help.ts"

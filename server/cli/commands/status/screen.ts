@@ -9,7 +9,7 @@
  * For example, with 15 sinks of which the last has a critical fault, that sink is listed first, as "failing" instead of
  * "running". The table ends after 12 rows with "and 3 more; see --json".
  */
-import { counted, formatCount, formatDuration, formatLag, formatTime } from "../../../../core/base/format.ts"
+import { counted, formatCount, formatDuration, formatLag, formatTime } from "../../../../core/base/for-server.ts"
 import { colour, severityColour } from "../../terminal/colours.ts"
 import { PROGRAM } from "../../terminal/hints.ts"
 import { type Cell, oneLine, table } from "../../terminal/table.ts"

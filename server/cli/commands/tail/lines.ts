@@ -1,6 +1,5 @@
-import { formatTime } from "../../../../core/base/format.ts"
-import { formatCursor } from "../../../../core/model/cursor.ts"
-import type { ResetEvent } from "../../../../core/model/sink-event.ts"
+import { formatTime } from "../../../../core/base/for-server.ts"
+import { formatCursor, type ResetEvent } from "../../../../core/model/for-server.ts"
 import { colour, severityColour } from "../../terminal/colours.ts"
 import { oneLine } from "../../terminal/table.ts"
 import type { Match } from "./queries.ts"

@@ -1,8 +1,8 @@
 import { existsSync } from "node:fs"
 import { join, resolve, sep } from "node:path"
 import { Effect, FileSystem, type PlatformError } from "effect"
-import { readTestFile } from "../../../../core/history/tests/file.ts"
-import { TESTS_FOLDER } from "../../../../core/model/monitor-test.ts"
+import { readTestFile } from "../../../../core/history/tests/for-server.ts"
+import { TESTS_FOLDER } from "../../../../core/model/for-server.ts"
 import { readInput } from "../../files/read-input.ts"
 
 /** How deep folders are searched. There is a limit because links can make a circle. */

@@ -1,13 +1,11 @@
 import { existsSync } from "node:fs"
 import { basename, resolve } from "node:path"
 import { Console, Effect, Result } from "effect"
-import { oneLine } from "../../../../core/base/defang.ts"
-import { counted } from "../../../../core/base/format.ts"
-import { mayHoldSeeds } from "../../../../core/definitions/seeds/prune.ts"
-import { isTestFile, type WrittenTest } from "../../../../core/history/tests/file.ts"
-import { decodeTest, runTest, selectorWarning } from "../../../../core/history/tests/run.ts"
-import { firstProblems } from "../../../../core/model/problem.ts"
-import { builtInSources } from "../../../../core/plugin/loader/builtin.ts"
+import { counted, oneLine } from "../../../../core/base/for-server.ts"
+import { mayHoldSeeds } from "../../../../core/definitions/for-server.ts"
+import { isTestFile, loadTestRunner, type WrittenTest } from "../../../../core/history/tests/for-server.ts"
+import { firstProblems } from "../../../../core/model/for-server.ts"
+import { builtInSources } from "../../../../core/plugin/for-server.ts"
 import { failed } from "../../client/command-failed.ts"
 import { offlinePlugins } from "../../runtime/offline-plugins.ts"
 import { openSeeds } from "../../runtime/offline.ts"
@@ -15,6 +13,8 @@ import { colour } from "../../terminal/colours.ts"
 import { configuredSeeds } from "../../terminal/hints.ts"
 import { defaultDirectory, filesAt, placesOf, readTests } from "./files.ts"
 import { settingsIn } from "./settings.ts"
+
+const { decodeTest, runTest, selectorWarning } = await loadTestRunner()
 
 const withPlugins = Effect.provide(offlinePlugins([builtInSources]))
 

@@ -1,13 +1,14 @@
 import { Effect } from "effect"
-import { decodeDefinition } from "../../../../core/definitions/input/decode-definition.ts"
-import { seedProblem } from "../../../../core/definitions/seeds/keys.ts"
-import { readSeedFiles, type Seed } from "../../../../core/definitions/seeds/read.ts"
-import { checkValues } from "../../../../core/flow/lists/changes.ts"
-import type { List } from "../../../../core/flow/lists/list.ts"
-import { monitorOf, networkOf } from "../../../../core/history/tests/setting.ts"
-import { listWith, type Problems, type TestSetting } from "../../../../core/history/tests/subject.ts"
-import { problemText } from "../../../../core/model/problem.ts"
-import { ListDefinition } from "../../../../core/model/resource.ts"
+import { decodeDefinition, readSeedFiles, type Seed, seedProblem } from "../../../../core/definitions/for-server.ts"
+import { checkValues, type List } from "../../../../core/flow/lists/for-server.ts"
+import {
+  listWith,
+  monitorOf,
+  networkOf,
+  type Problems,
+  type TestSetting,
+} from "../../../../core/history/tests/for-server.ts"
+import { ListDefinition, problemText } from "../../../../core/model/for-server.ts"
 import { idOf, type ReadSeeds } from "../../runtime/offline.ts"
 
 /** Reports the problems of the seeds at the test's key `monitor`. */

@@ -1,6 +1,6 @@
 import { relative, resolve } from "node:path"
 import { Effect } from "effect"
-import type { WatchedAddress } from "../../../../core/model/watch.ts"
+import type { WatchedAddress } from "../../../../core/model/for-server.ts"
 import { readAbiFile } from "../../../seeds/abi-files.ts"
 import { failed } from "../../client/command-failed.ts"
 

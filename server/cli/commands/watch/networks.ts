@@ -1,13 +1,14 @@
 import { Effect, Predicate } from "effect"
-import { oneLine } from "../../../../core/base/defang.ts"
-import { hostOf, pastedId, readPrefixed } from "../../../../core/base/explorer-link.ts"
-import { pluginOfNetwork } from "../../../../core/definitions/catalog/network-plugin.ts"
-import { decodeDefinition } from "../../../../core/definitions/input/decode-definition.ts"
-import { readsChain } from "../../../../core/definitions/warnings/named-chain.ts"
-import { type AddressFormat, addressFault } from "../../../../core/model/fields.ts"
-import { NetworkDefinition } from "../../../../core/model/resource.ts"
-import { addressKey, type WatchedAddress } from "../../../../core/model/watch.ts"
-import { Plugins } from "../../../../core/plugin/registry.ts"
+import { hostOf, oneLine, pastedId, readPrefixed } from "../../../../core/base/for-server.ts"
+import { decodeDefinition, pluginOfNetwork, readsChain } from "../../../../core/definitions/for-server.ts"
+import {
+  addressFault,
+  type AddressFormat,
+  addressKey,
+  NetworkDefinition,
+  type WatchedAddress,
+} from "../../../../core/model/for-server.ts"
+import { Plugins } from "../../../../core/services/for-server.ts"
 import { failed } from "../../client/command-failed.ts"
 import type { ReadSeeds } from "../../runtime/offline.ts"
 import { PROGRAM } from "../../terminal/hints.ts"

@@ -1,13 +1,15 @@
 import { Effect, Result } from "effect"
-import { counted, formatCount, shortHex } from "../../../../core/base/format.ts"
-import { firstFew, inWords } from "../../../../core/base/text.ts"
-import type { WatchedAddress } from "../../../../core/model/watch.ts"
-import type { Resources } from "../../../../core/services/resources.ts"
-import type { PlacedMonitor } from "../../../../core/alarms/presets/offers/existing.ts"
-import { distinct } from "../../../../core/alarms/presets/offers/offers.ts"
-import { about, outlookOf } from "../../../../core/alarms/presets/offers/outlook.ts"
-import type { InspectionView } from "../../../../core/alarms/presets/presets.ts"
-import { blindSpotsInWatch } from "../../../../core/alarms/watches/profile.ts"
+import { counted, firstFew, formatCount, inWords, shortHex } from "../../../../core/base/for-server.ts"
+import type { WatchedAddress } from "../../../../core/model/for-server.ts"
+import type { Resources } from "../../../../core/services/for-server.ts"
+import {
+  about,
+  blindSpotsInWatch,
+  distinct,
+  type InspectionView,
+  outlookOf,
+  type PlacedMonitor,
+} from "../../../../core/alarms/for-server.ts"
 import { section } from "../add/report.ts"
 import { saidOnce } from "../../client/said-once.ts"
 import { oneLine, table } from "../../terminal/table.ts"

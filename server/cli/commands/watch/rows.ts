@@ -1,11 +1,14 @@
 import { Effect } from "effect"
-import { decodeTable } from "../../../../core/base/decode-text.ts"
-import { oneLine } from "../../../../core/base/defang.ts"
-import { readExplorerLink } from "../../../../core/base/explorer-link.ts"
-import { isJson } from "../../../../core/base/list-text/json.ts"
-import { readListText } from "../../../../core/base/list-text/read.ts"
-import { bare, rowsOf } from "../../../../core/base/list-text/table.ts"
-import { MAX_NAME_LENGTH } from "../../../../core/model/wording.ts"
+import {
+  bare,
+  decodeTable,
+  isJson,
+  oneLine,
+  readExplorerLink,
+  readListText,
+  rowsOf,
+} from "../../../../core/base/for-server.ts"
+import { MAX_NAME_LENGTH } from "../../../../core/model/for-server.ts"
 import { failed } from "../../client/command-failed.ts"
 import { readInput } from "../../files/read-input.ts"
 import { makeSizeCheck } from "./table-size.ts"

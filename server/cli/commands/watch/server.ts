@@ -1,5 +1,5 @@
 import { Effect, Option, Predicate, Record } from "effect"
-import type { WatchDefinition, WatchedAddress } from "../../../../core/model/watch.ts"
+import type { WatchDefinition, WatchedAddress } from "../../../../core/model/for-server.ts"
 import { failed } from "../../client/command-failed.ts"
 import { send } from "../../client/command.ts"
 import { isServerUp } from "../../client/is-up.ts"

@@ -1,7 +1,7 @@
 import { Console, Effect, Result } from "effect"
-import { counted } from "../../../../core/base/format.ts"
-import type { WatchedAddress } from "../../../../core/model/watch.ts"
-import { makeStallTimeout } from "../../../../core/plugin/progress.ts"
+import { counted } from "../../../../core/base/for-server.ts"
+import type { WatchedAddress } from "../../../../core/model/for-server.ts"
+import { makeStallTimeout } from "../../../../core/plugin/for-server.ts"
 
 /* Looks at many addresses side by side, so that none holds up the others. */
 

@@ -1,7 +1,6 @@
 /* Tells from its first bytes that a table is too large for a watch. Parsing a million rows would take minutes. */
-import { formatCount } from "../../../../core/base/format.ts"
-import { tooLarge } from "../../../../core/model/resource.ts"
-import { MAX_WATCHED_ADDRESSES } from "../../../../core/model/watch.ts"
+import { formatCount } from "../../../../core/base/for-server.ts"
+import { MAX_WATCHED_ADDRESSES, tooLarge } from "../../../../core/model/for-server.ts"
 
 /**
  * The most lines of a table that may look like an address. It has room for titles and notes that do. A table that is

@@ -12,20 +12,27 @@
  */
 import { join } from "node:path"
 import { Effect, FileSystem, Record, Result } from "effect"
-import { TESTS_FOLDER } from "../../../../core/model/monitor-test.ts"
 import {
   DEPOSITS,
   type PresetChoices,
+  TESTS_FOLDER,
   type WatchDefinition,
   type WatchedAddress,
-} from "../../../../core/model/watch.ts"
-import type { PresetValues } from "../../../../core/plugin/contract/preset.ts"
-import { type ExistingMonitor, meaningOf } from "../../../../core/alarms/presets/offers/existing.ts"
-import { hasLevels } from "../../../../core/alarms/presets/offers/former-limits.ts"
-import { presetsFor, type Subject, takesMany } from "../../../../core/alarms/presets/offers/offers.ts"
-import { itemsOf, type PresetView } from "../../../../core/alarms/presets/presets.ts"
-import { previewMonitors, usualSuggestions } from "../../../../core/alarms/watches/candidates.ts"
-import { choicesOf } from "../../../../core/alarms/watches/choices.ts"
+} from "../../../../core/model/for-server.ts"
+import type { PresetValues } from "../../../../core/plugin/for-server.ts"
+import {
+  choicesOf,
+  type ExistingMonitor,
+  hasLevels,
+  itemsOf,
+  meaningOf,
+  presetsFor,
+  type PresetView,
+  previewMonitors,
+  type Subject,
+  takesMany,
+  usualSuggestions,
+} from "../../../../core/alarms/for-server.ts"
 import type { ReadSeeds } from "../../runtime/offline.ts"
 import { filesAt } from "../test/files.ts"
 

@@ -10,7 +10,7 @@
  * For example, on an integer field, `> 1.5` becomes `> 1`, `>= 1.5` becomes `>= 2`, and `== 1.5` is the constant false.
  * So is `== 300` on a uint8.
  */
-import type { FieldType } from "../../../../../core/model/fields.ts"
+import type { FieldType } from "../../../../../core/model/for-server.ts"
 import { all, any, celOf, type Condition, member, not, quote } from "./cel.ts"
 import { type Operator, parseValue, Untranslatable, type Value } from "./expression.ts"
 

@@ -10,10 +10,9 @@
  * translated, all 4 are disabled and a note says why, because they would alert on other transactions than before.
  */
 import { basename } from "node:path"
-import { oneLine } from "../../../../../core/base/defang.ts"
-import { shortened } from "../../../../../core/base/text.ts"
-import { monitorProblems } from "../../../../../core/definitions/compile/monitor.ts"
-import { problemsText } from "../../../../../core/model/problem.ts"
+import { oneLine, shortened } from "../../../../../core/base/for-server.ts"
+import { monitorProblems } from "../../../../../core/services/for-server.ts"
+import { problemsText } from "../../../../../core/model/for-server.ts"
 import evmRpc from "../../../../../plugins/sources/evm-rpc/index.ts"
 import { celOf } from "./cel.ts"
 import { AnyMonitor, Monitor } from "./format.ts"

@@ -1,4 +1,4 @@
-import type { FieldType } from "../../../../../core/model/fields.ts"
+import type { FieldType } from "../../../../../core/model/for-server.ts"
 import {
   HASH,
   isWord,

@@ -1,12 +1,12 @@
 import { join } from "node:path"
 import { Effect, FileSystem, Predicate, Result, Schema } from "effect"
-import { positionsIn } from "../../../../../core/definitions/seeds/document.ts"
-import { parse } from "../../../../../core/definitions/seeds/json.ts"
-import { problemText } from "../../../../../core/model/problem.ts"
-import { MAX_DEFINITION_BYTES, tooLarge } from "../../../../../core/model/resource.ts"
-import { problemsOfForeign } from "../../../../../core/plugin/config/decode-config.ts"
-import { decodeText, notUtf8 } from "../../../../../core/base/decode-text.ts"
+import { loadJsonReader, positionsIn } from "../../../../../core/definitions/for-server.ts"
+import { MAX_DEFINITION_BYTES, problemText, tooLarge } from "../../../../../core/model/for-server.ts"
+import { problemsOfForeign } from "../../../../../core/plugin/for-server.ts"
+import { decodeText, notUtf8 } from "../../../../../core/base/for-server.ts"
 import { CommandFailed } from "../../../client/command-failed.ts"
+
+const { parse } = await loadJsonReader()
 
 const FOLDERS = ["networks", "triggers", "monitors"] as const
 

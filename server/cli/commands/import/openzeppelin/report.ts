@@ -1,7 +1,6 @@
 import { realpathSync } from "node:fs"
 import { join, resolve, sep } from "node:path"
-import { shellWord } from "../../../../../core/base/text.ts"
-import { oneLine } from "../../../../../core/base/defang.ts"
+import { oneLine, shellWord } from "../../../../../core/base/for-server.ts"
 import type { Output } from "./output.ts"
 import type { Source } from "./read.ts"
 

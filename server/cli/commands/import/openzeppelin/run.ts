@@ -1,6 +1,6 @@
 import { Console, Effect } from "effect"
-import { oneLine } from "../../../../../core/base/defang.ts"
-import { firstProblems, problemText } from "../../../../../core/model/problem.ts"
+import { oneLine } from "../../../../../core/base/for-server.ts"
+import { firstProblems, problemText } from "../../../../../core/model/for-server.ts"
 import { CommandFailed } from "../../../client/command-failed.ts"
 import { dotEnvFile, writeNewFiles } from "../../../files/new-files.ts"
 import { importMonitors } from "./monitors.ts"

@@ -1,4 +1,4 @@
-import { shortened } from "../../../../../core/base/text.ts"
+import { shortened } from "../../../../../core/base/for-server.ts"
 import { evmAddress } from "../../../../../plugins/shared/evm-address.ts"
 import type { ItemKind } from "../../../../../plugins/sources/evm-rpc/selectors/signatures.ts"
 import { type NamedParameter, recordOf, recordOfAny } from "../../../../../plugins/sources/evm-rpc/wire/abi.ts"

@@ -1,4 +1,4 @@
-import { withoutMarks } from "../../../../../core/rules/template/marks.ts"
+import { withoutMarks } from "../../../../../core/rules/template/for-server.ts"
 import type { Message } from "./format.ts"
 import type { Selection } from "./selections.ts"
 

@@ -1,6 +1,6 @@
 import { Result, type Schema } from "effect"
-import { problemsText } from "../../../../../core/model/problem.ts"
-import { decodeConfig } from "../../../../../core/plugin/config/decode-config.ts"
+import { problemsText } from "../../../../../core/model/for-server.ts"
+import { decodeConfig } from "../../../../../core/plugin/for-server.ts"
 import { WebhookConfig } from "../../../../../plugins/sinks/webhook/config.ts"
 import { AnyTrigger, type Message, type Secret, type Trigger, TRIGGERS, type TriggerType } from "./format.ts"
 import { idOf, placeOf, plainValue, type Variables } from "./names.ts"

@@ -1,6 +1,6 @@
 /* Tells what a ledger means by an asset. */
 import { Predicate } from "effect"
-import type { Match } from "../../../../../core/model/sink-event.ts"
+import type { Match } from "../../../../../core/model/for-server.ts"
 import { logsCoin } from "../../../../../plugins/sources/evm-rpc/wire/payments.ts"
 import { WRAPPED_SOL } from "../../../../../plugins/sources/solana-rpc/funds/tokens.ts"
 

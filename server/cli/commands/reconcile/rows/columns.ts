@@ -1,6 +1,6 @@
 /* Finds the columns of a ledger among the headings of a file. */
 import { Result } from "effect"
-import { oneLine } from "../../../../../core/base/defang.ts"
+import { oneLine } from "../../../../../core/base/for-server.ts"
 
 /** The columns of a ledger, each with its names. If a file has several names of one column, the first listed counts. */
 const NAMES = {

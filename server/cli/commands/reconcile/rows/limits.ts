@@ -1,5 +1,5 @@
 /* The limits of a file of rows. They are apart from its reader, which --help need not load. */
-import { formatCount } from "../../../../../core/base/format.ts"
+import { formatCount } from "../../../../../core/base/for-server.ts"
 
 export const MAX_ROWS = 1_000_000
 export const MAX_MEBIBYTES = 256

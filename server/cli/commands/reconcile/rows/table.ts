@@ -1,5 +1,5 @@
 /* Reads the rows of CSV, and of the tables that psql and sqlite3 draw. */
-import { rowsOf } from "../../../../../core/base/list-text/table.ts"
+import { rowsOf } from "../../../../../core/base/for-server.ts"
 import { cellsOf, headingOf, type NamedColumns, problemAt, requiredOf, type WrittenRow } from "./columns.ts"
 
 const SEPARATORS = [",", ";", "\t", "|", "│"]

@@ -1,7 +1,6 @@
 /* Reads the value in a cell. A failure is the message for that cell. */
 import { Result } from "effect"
-import { oneLine } from "../../../../../core/base/defang.ts"
-import { ERROR_CELL } from "../../../../../core/base/list-text/cells.ts"
+import { ERROR_CELL, oneLine } from "../../../../../core/base/for-server.ts"
 import type { Column } from "./columns.ts"
 
 /** How databases and JSON write a missing value. */

@@ -1,0 +1,2 @@
+/* What `server` may import of this layer. */
+export { resolveGate } from "./resolve-gate.ts"
