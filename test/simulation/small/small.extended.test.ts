@@ -1,7 +1,8 @@
 import { assert, it } from "@effect/vitest"
+import { casesOf, isLong } from "../../support/seed.ts"
 import { expectToPass, seedsFrom } from "../command.ts"
 
-const SEEDS = seedsFrom(1, 275)
+const SEEDS = seedsFrom(1, isLong ? 275 : 120)
 
 const DEPLOYS = [
   "roll: add and drop a monitor",
@@ -35,7 +36,7 @@ const PAYOUTS = [
   ),
 ]
 
-/** The situations that some seed must reach. */
+/** The situations that some seed of the suite `slow` must reach. */
 const REACHED = [
   ...DEPLOYS,
   "a deploy while matches wait for confirmations",
@@ -88,21 +89,33 @@ it(
   `${SEEDS.length} small seeds lose, invent, double or hasten no payment or payout, and 4 repeat exactly in another process and order`,
   { timeout: 2_400_000 },
   async () => {
-    const traces = await expectToPass(["--small"], SEEDS, REACHED)
+    const traces = await expectToPass(["--small"], SEEDS, casesOf(DEPLOYS, REACHED))
     assert.strictEqual(new Set(traces.values()).size, SEEDS.length)
     for (const [seed, trace] of await expectToPass(["--small"], SEEDS.slice(-4).toReversed()))
       assert.strictEqual(trace, traces.get(seed), `the trace of seed ${seed}`)
   },
 )
 
-it("a deposit does not vanish if its monitor is deleted during a rewind", { timeout: 120_000 }, async () => {
-  await expectToPass(["--small", "--lists"], [71])
-})
+it.skipIf(isLong)(
+  "a deposit does not vanish if its monitor is deleted during a rewind",
+  { timeout: 120_000 },
+  async () => {
+    await expectToPass(["--small", "--lists"], [71])
+  },
+)
 
-it("moves are judged across deleted monitors, outages, rewinds and restores", { timeout: 300_000 }, async () => {
-  await expectToPass(["--small", "--lists"], [84, 234, 255, 299, 317, 332, 357, 400, 427, 445, 447, 459, 483])
-})
+it.skipIf(isLong)(
+  "moves are judged across deleted monitors, outages, rewinds and restores",
+  { timeout: 300_000 },
+  async () => {
+    await expectToPass(["--small", "--lists"], [84, 234, 255, 299, 317, 332, 357, 400, 427, 445, 447, 459, 483])
+  },
+)
 
-it("addresses are removed and moved on a cluster", { tags: ["PostgreSQL"], timeout: 600_000 }, async () => {
-  await expectToPass(["--small", "--postgres"], [1, 4])
-})
+it.skipIf(isLong)(
+  "addresses are removed and moved on a cluster",
+  { tags: ["PostgreSQL"], timeout: 600_000 },
+  async () => {
+    await expectToPass(["--small", "--postgres"], [1, 4])
+  },
+)

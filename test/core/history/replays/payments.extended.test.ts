@@ -126,6 +126,26 @@ const setUpChain = Effect.fnUntraced(function* (payments: ReadonlyArray<typeof T
   return { chain, ledger, start }
 })
 
+/**
+ * Lets all payments fail with a status, and returns the growing list of the times at which they are sent again. The
+ * runtime restarts in between, because on a busy machine a round could begin before the last delivery has failed.
+ */
+const timesOfReplays = Effect.fnUntraced(function* (
+  { ledger, start }: Omit<Effect.Success<ReturnType<typeof setUpChain>>, "chain">,
+  payments: number,
+  status: number,
+) {
+  ledger.answer = () => status
+  yield* Effect.scoped(Effect.flatMap(start, (runtime) => waitForLetters(runtime, payments)))
+  const times: Array<number> = []
+  ledger.answer = () => {
+    times.push(Date.now())
+    return status
+  }
+  yield* start
+  return times
+})
+
 describeEachDatabase("a payment's dead letter on %s", (on) => {
   it.live("is sent again after used-up retries, 401, 403, 404 or 405, and also after a restart", () =>
     Effect.gen(function* () {
@@ -271,15 +291,10 @@ describe.concurrent("a payment that is sent again", () => {
   it.live("asks about closed accounts less and less often", () =>
     Effect.gen(function* () {
       const { ledger, start } = yield* setUpChain(toClosedAccounts(40))
-      const times: Array<number> = []
-      ledger.answer = () => {
-        times.push(Date.now())
-        return 404
-      }
-      yield* start
-      // The delivery and the first round ask about each, and the second round about one.
-      yield* waitUntil("the third round has begun", () => times.length >= 82, 60_000)
-      assert.isAtLeast(times[81]! - times[80]!, 1_000)
+      const times = yield* timesOfReplays({ ledger, start }, 40, 404)
+      // The first round asks about each, and the second round about one.
+      yield* waitUntil("the third round has begun", () => times.length >= 42, 60_000)
+      assert.isAtLeast(times[41]! - times[40]!, 1_000)
     }),
   )
 
@@ -297,14 +312,9 @@ describe.concurrent("a payment that is sent again", () => {
   it.live.each([503, 401])("costs a receiver that answers %s one request in each round, however many wait", (status) =>
     Effect.gen(function* () {
       const { ledger, start } = yield* setUpChain(toClosedAccounts(5), { maxAttempts: 1 })
-      const times: Array<number> = []
-      ledger.answer = () => {
-        times.push(Date.now())
-        return status
-      }
-      yield* start
-      yield* waitUntil("the second round has begun", () => times.length >= 7, 60_000)
-      assert.isAtLeast(times[6]! - times[5]!, 1_000)
+      const times = yield* timesOfReplays({ ledger, start }, 5, status)
+      yield* waitUntil("the second round has begun", () => times.length >= 2, 60_000)
+      assert.isAtLeast(times[1]! - times[0]!, 1_000)
     }),
   )
 
