@@ -79,8 +79,7 @@ export class MatchIndex<Rule extends { readonly match: SilenceMatch }, A> {
     for (const entry of entries) {
       // Filed under its rarest condition, so that a label which all rules share does not make all of them candidates.
       for (const term of entry.conditions.reduce((a, b) => (usesOf(b) < usesOf(a) ? b : a))) {
-        if (!this.#byTerm.has(term)) this.#byTerm.set(term, [])
-        this.#byTerm.get(term)!.push(entry)
+        this.#byTerm.getOrInsert(term, []).push(entry)
       }
     }
   }

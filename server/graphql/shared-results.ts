@@ -72,7 +72,7 @@ export class SharedResults {
     }
     this.#size += ENTRY_SIZE + position.length + json.length
     const byPosition = this.#results.get(subject) ?? new Map<string, Map<string, string>>()
-    byPosition.set(position, (byPosition.get(position) ?? new Map<string, string>()).set(fingerprint, json))
+    byPosition.getOrInsertComputed(position, () => new Map()).set(fingerprint, json)
     this.#results.set(subject, byPosition)
     return json
   }

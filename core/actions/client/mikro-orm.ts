@@ -96,8 +96,7 @@ const lendManager = (tx: EntityManager): Loan => {
     tx,
     includes: (context) => owners.get(context as object) === tx,
     refuse: (reason) => {
-      if (!refusals.has(tx)) refusals.set(tx, new StagingRefused({ reason }))
-      throw refusals.get(tx)
+      throw refusals.getOrInsertComputed(tx, () => new StagingRefused({ reason }))
     },
     hasCommitted: false,
   }

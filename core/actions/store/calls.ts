@@ -46,8 +46,9 @@ export const readCalls = async (
     [deliveries],
   )
   for (const { delivery, ...call } of rows) {
-    if (!calls.has(delivery)) calls.set(delivery, [])
-    calls.get(delivery)!.push({ ...call, ...keysIn(call.key), place: Number(call.place), sentAt: Number(call.sentAt) })
+    calls
+      .getOrInsert(delivery, [])
+      .push({ ...call, ...keysIn(call.key), place: Number(call.place), sentAt: Number(call.sentAt) })
   }
   return calls
 }

@@ -48,8 +48,7 @@ export const findWatched = Effect.fnUntraced(function* (
     const canonical = plugin.address.parse(text)
     if (canonical === null || byMonitor.get(id)!.has(canonical)) return
     byMonitor.get(id)!.add(canonical)
-    if (!byAddress.has(canonical)) byAddress.set(canonical, [])
-    byAddress.get(canonical)!.push(id)
+    byAddress.getOrInsert(canonical, []).push(id)
   })
   for (const [key, { network: id, address }] of watches.addresses) {
     if (id !== network.id) continue

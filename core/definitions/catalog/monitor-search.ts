@@ -28,15 +28,12 @@ const selected = ({ abi, ...selector }: MonitorDefinition["selector"]): Readonly
 
 const texts = new WeakMap<MonitorDefinition, string>()
 
-const textOf = ({ stored: { definition } }: MonitorEntry): string => {
-  const known = texts.get(definition)
-  if (known !== undefined) return known
-  const { id, title = "", labels = {}, selector } = definition
-  const pairs = Object.entries(labels).map(([name, value]) => `${name}=${value}`)
-  const text = folded([id, title, ...pairs, ...selected(selector)].join("\n"))
-  texts.set(definition, text)
-  return text
-}
+const textOf = ({ stored: { definition } }: MonitorEntry): string =>
+  texts.getOrInsertComputed(definition, () => {
+    const { id, title = "", labels = {}, selector } = definition
+    const pairs = Object.entries(labels).map(([name, value]) => `${name}=${value}`)
+    return folded([id, title, ...pairs, ...selected(selector)].join("\n"))
+  })
 
 /** The monitors that have every word of a text in their id, title, labels or selector, in any case. */
 export const withText = (monitors: ReadonlyArray<MonitorEntry>, text: string): ReadonlyArray<MonitorEntry> => {

@@ -61,16 +61,14 @@ export class Rules<D extends Rule, Summary, Resolved> {
   }
 
   of(monitor: MonitorDefinition): Resolved {
-    const known = this.#resolved.get(monitor)
-    if (known !== undefined) return known
-    this.#index ??= new MatchIndex(
-      this.#stored.values().map(({ definition }) => definition),
-      this.#summarise,
-      this.#servedBy,
-    )
-    const resolved = this.#resolve(this.#index.of(monitor), monitor)
-    this.#resolved.set(monitor, resolved)
-    return resolved
+    return this.#resolved.getOrInsertComputed(monitor, () => {
+      this.#index ??= new MatchIndex(
+        this.#stored.values().map(({ definition }) => definition),
+        this.#summarise,
+        this.#servedBy,
+      )
+      return this.#resolve(this.#index.of(monitor), monitor)
+    })
   }
 }
 
@@ -88,9 +86,12 @@ export class SilencedKeys {
 
   /** Whether a key, as the gate stores it, is among the silenced ones. */
   has(gate: GateExpressions, key: string): boolean {
-    if (!this.#parsed.has(gate))
-      this.#parsed.set(gate, new Set(this.written.flatMap((text) => gate.parseKey(text) ?? []).map(normalValue)))
-    return this.#parsed.get(gate)!.has(normalValue(key))
+    return this.#parsed
+      .getOrInsertComputed(
+        gate,
+        () => new Set(this.written.flatMap((text) => gate.parseKey(text) ?? []).map(normalValue)),
+      )
+      .has(normalValue(key))
   }
 }
 

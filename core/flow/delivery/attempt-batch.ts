@@ -272,7 +272,7 @@ export class AttemptBatch {
       const { rows, reopens } = this.#envelopes[attempt.indexed++]!
       for (const each of rows) {
         const of = keyOf(each)
-        attempt.ofAlert.set(of, [...(attempt.ofAlert.get(of) ?? []), { row: each, reopens: reopens !== undefined }])
+        attempt.ofAlert.getOrInsert(of, []).push({ row: each, reopens: reopens !== undefined })
       }
     }
     return attempt.ofAlert.get(key)?.slice(0, Math.max(0, placeOf())) ?? []

@@ -78,8 +78,7 @@ export class WaitingEvents {
     const record = this.#records.get(value)
     if (record === undefined || this.#finished.has(value)) return
     for (const monitor of [record.interest, undefined]) {
-      if (!this.#tallies.has(monitor)) this.#tallies.set(monitor, new Tally())
-      this.#tallies.get(monitor)!.change(record, sign)
+      this.#tallies.getOrInsertComputed(monitor, () => new Tally()).change(record, sign)
     }
   }
 

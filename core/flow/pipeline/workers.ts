@@ -97,9 +97,7 @@ export const makeWorkers = Effect.fnUntraced(function* (
     // This loop runs for every delivery, so it groups them without a callback.
     const bySink = new Map<string, Array<WorkItem>>()
     for (const item of items) {
-      const sinkItems = bySink.get(item.row.sink)
-      if (sinkItems === undefined) bySink.set(item.row.sink, [item])
-      else sinkItems.push(item)
+      bySink.getOrInsert(item.row.sink, []).push(item)
     }
     for (const [sink, sinkItems] of bySink) {
       const worker = yield* ensureWorker(sink)

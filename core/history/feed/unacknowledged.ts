@@ -106,8 +106,7 @@ export const makeUnacknowledged = (table: MonitorTable) => {
         candidates.set(monitor, { pks: [], older: new MatchSearch(before, { ...FILTER, monitor }, table, 1) })
     }
     for (const { monitor, pk } of found.toReversed()) {
-      if (!candidates.has(monitor)) candidates.set(monitor, { pks: [], older: null })
-      candidates.get(monitor)!.pks.push(pk)
+      candidates.getOrInsertComputed(monitor, () => ({ pks: [], older: null })).pks.push(pk)
     }
     networks.set(network, { ...searched, upTo: position, growth: searched.growth + found.length })
     for (const ofMonitor of candidates.values()) yield* fillUp(ofMonitor, 1)

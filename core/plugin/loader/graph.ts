@@ -27,11 +27,11 @@ export const recordModule = (url: string): void => {
 
 export const recordImport = (parent: string, url: string): void => {
   recordModule(url)
-  imports.set(parent, (imports.get(parent) ?? new Set<string>()).add(url))
+  imports.getOrInsertComputed(parent, () => new Set()).add(url)
 }
 
 export const recordRequire = (parent: string, specifier: string): void => {
-  required.set(parent, (required.get(parent) ?? new Set<string>()).add(specifier))
+  required.getOrInsertComputed(parent, () => new Set()).add(specifier)
 }
 
 const reachableFrom = (entry: string): ReadonlySet<string> => {

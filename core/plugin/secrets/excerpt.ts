@@ -75,7 +75,7 @@ const piecesOf = (secrets: ReadonlyArray<string>): Pieces => {
   const cached = cachedPieces.get(secrets)
   if (cached !== undefined) return cached
   const pieces = new Map<number, Set<string>>()
-  const add = (piece: string) => pieces.set(piece.length, (pieces.get(piece.length) ?? new Set<string>()).add(piece))
+  const add = (piece: string) => pieces.getOrInsertComputed(piece.length, () => new Set()).add(piece)
   for (const { text } of secrets.flatMap(readingsOf)) {
     const secret = text.trim()
     if (secret !== "" && secret.length < PIECE.words) add(secret)

@@ -29,11 +29,11 @@ export const listFormatOf = (type: CelType, address: AddressFormat): Format | un
   const expected = nameOfWidth(type)
   if (format?.check === undefined || expected === null) return format
   const { check } = format
-  const checkStrictly =
-    widthChecks.get(expected) ??
-    ((value: string) =>
-      check(value) === null && fitsWidth(type, type.kind === "int" ? BigInt(value) : value) ? null : expected)
-  widthChecks.set(expected, checkStrictly)
+  const checkStrictly = widthChecks.getOrInsertComputed(
+    expected,
+    () => (value: string) =>
+      check(value) === null && fitsWidth(type, type.kind === "int" ? BigInt(value) : value) ? null : expected,
+  )
   return { ...format, checkStrictly }
 }
 

@@ -71,18 +71,15 @@ const WithSelector = Schema.Struct({ selector: MonitorDefinition.fields.selector
 
 const described = new WeakMap<AnyPlugin, PluginDescription>()
 
-const descriptionOf = (plugin: AnyPlugin): PluginDescription => {
-  const description = described.get(plugin) ?? {
+const descriptionOf = (plugin: AnyPlugin): PluginDescription =>
+  described.getOrInsertComputed(plugin, () => ({
     destination: plugin.kind === "sink" && plugin.destination === true,
     durable: plugin.kind === "sink" && isDurableByDefault(plugin),
     recognisesNodes: plugin.kind === "source" && plugin.recognise !== undefined,
     configSchema: plugin.kind === "extension" ? null : jsonSchemaOf(plugin.config, plugin.sensitive),
     selectorSchema: plugin.kind === "source" ? jsonSchemaOf(plugin.selector) : null,
     ...(plugin.kind === "extension" && { extends: plugin.extends, signature: plugin.signature }),
-  }
-  described.set(plugin, description)
-  return description
-}
+  }))
 
 /** Makes `describePlugin`, which needs no runtime. */
 export const pluginDescriber =

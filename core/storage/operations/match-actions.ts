@@ -59,11 +59,9 @@ export function* readActionOutcomes(
     matches.map(({ life }) => life),
     matches.map(({ index }) => index),
   )
-  const outcomes = new Map<number, ReadonlyArray<ActionOutcome>>(
-    isBuiltIn ? matches.map(({ index }) => [index, []]) : [],
-  )
+  const outcomes = new Map<number, Array<ActionOutcome>>(isBuiltIn ? matches.map(({ index }) => [index, []]) : [])
   for (const { index, pk, ...outcome } of rows.toSorted((a, b) => a.pk - b.pk))
-    outcomes.set(index, [...(outcomes.get(index) ?? []), { id: `${RUNTIME_STORE}:${pk}`, ...outcome }])
+    outcomes.getOrInsert(index, []).push({ id: `${RUNTIME_STORE}:${pk}`, ...outcome })
   return outcomes
 }
 

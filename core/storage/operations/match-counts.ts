@@ -182,8 +182,11 @@ interface CountedMatch extends GradedMatch {
 }
 
 const tally = (counts: Map<string, Minutes>, monitor: string, time: number, by: number): void => {
-  if (!counts.has(monitor)) counts.set(monitor, new Map())
-  addTo(counts.get(monitor)!, startOfPeriod(time, MINUTE), by)
+  addTo(
+    counts.getOrInsertComputed(monitor, () => new Map()),
+    startOfPeriod(time, MINUTE),
+    by,
+  )
 }
 
 /** The corrections for those of the matches that a former revision made or their gate made critical, as they are added or taken out. */

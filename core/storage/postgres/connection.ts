@@ -41,13 +41,8 @@ export interface Connection {
 const statements = new Map<string, { readonly name: string; readonly encode: ReturnType<typeof encoderOf> }>()
 
 /** A prepared statement. Its name is the same on every connection. */
-const statementOf = (text: string) => {
-  const known = statements.get(text)
-  if (known !== undefined) return known
-  const statement = { name: `blockwatcher_${statements.size + 1}`, encode: encoderOf(text) }
-  statements.set(text, statement)
-  return statement
-}
+const statementOf = (text: string) =>
+  statements.getOrInsertComputed(text, () => ({ name: `blockwatcher_${statements.size + 1}`, encode: encoderOf(text) }))
 
 /** Wraps a driver connection. */
 export const sessionOn = (client: NativeClient): Session => {

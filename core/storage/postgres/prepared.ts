@@ -9,7 +9,6 @@ export const prepareMarked = (client: NativeClient): void => {
   const names = new Map<string, string>()
   client.query = (text: unknown, ...rest: ReadonlyArray<unknown>) => {
     if (typeof text !== "string" || !text.endsWith(PREPARED)) return query(text, ...rest)
-    if (!names.has(text)) names.set(text, `blockwatcher_${names.size}`)
-    return query({ text, name: names.get(text) }, ...rest)
+    return query({ text, name: names.getOrInsertComputed(text, () => `blockwatcher_${names.size}`) }, ...rest)
   }
 }

@@ -43,8 +43,7 @@ export class AddressIndex<Entry> {
     if (written === undefined) this.#any.push(entry)
     else if (isListReference(written)) this.#byList.push({ view: lists!(written), entry })
     for (const address of new Set(writtenAddresses(written).flatMap((text) => this.#parse(text) ?? []))) {
-      if (!this.#byAddress.has(address)) this.#byAddress.set(address, [])
-      this.#byAddress.get(address)!.push(entry)
+      this.#byAddress.getOrInsert(address, []).push(entry)
     }
   }
 

@@ -11,10 +11,13 @@ describe("BoundedMap", () => {
       const key = random.between(0, 3 * limit + 1)
       const at = list.findIndex(([other]) => other === key)
       const others = list.filter(([other]) => other !== key)
-      const operation = random.chance(0.003) ? "clear" : random.pick(["set", "set", "renew", "delete"])
+      const operation = random.chance(0.003) ? "clear" : random.pick(["set", "getOrInsert", "renew", "delete"])
       if (operation === "set") {
         map.set(key, value)
         list[at === -1 ? list.length : at] = [key, value]
+      } else if (operation === "getOrInsert") {
+        assert.strictEqual(map.getOrInsert(key, value), at === -1 ? value : list[at]![1])
+        if (at === -1) list.push([key, value])
       } else if (operation === "renew") {
         map.renew(key, value)
         list = [...others, [key, value]]

@@ -110,14 +110,10 @@ export const makeAlerts = Effect.fnUntraced(function* (
   /** The first primary after the batches so far; 0 before the first. */
   let nextPrimary = 0
 
-  const gatedOf = (all: Monitors): ReadonlyArray<CompiledMonitor> => {
-    if (!gated.has(all))
-      gated.set(
-        all,
-        [...all.values()].filter(({ gate }) => gate !== null && isAlertGate(gate.gate)),
-      )
-    return gated.get(all)!
-  }
+  const gatedOf = (all: Monitors): ReadonlyArray<CompiledMonitor> =>
+    gated.getOrInsertComputed(all, () =>
+      [...all.values()].filter(({ gate }) => gate !== null && isAlertGate(gate.gate)),
+    )
 
   /** Resolves the alerts of the series that have ended, and returns the other series by monitor. */
   const resolveEnded = Effect.gen(function* () {

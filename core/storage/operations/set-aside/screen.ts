@@ -93,8 +93,7 @@ const paymentsAmong = (emissions: ReadonlyArray<Emission>, { mayKeep, monitorOf 
   const monitors = new Map<string, ReturnType<typeof monitorOf>>()
   return emissions.flatMap((emission) => {
     const { match, pk } = emission.members[0]!
-    if (!monitors.has(match.monitor)) monitors.set(match.monitor, monitorOf(match.monitor))
-    const monitor = monitors.get(match.monitor)
+    const monitor = monitors.getOrInsertComputed(match.monitor, () => monitorOf(match.monitor))
     const recipientLists = (match.doubt ?? monitor)?.recipientLists
     const paymentId =
       recipientLists === undefined || match.failure !== undefined ? undefined : paymentIdOf(match.payload)

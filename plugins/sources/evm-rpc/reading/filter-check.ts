@@ -103,7 +103,7 @@ export class FilterCheck {
             unread.has(address) || (address === null && warned.some((verdict) => verdict.interest === interest.id))
           const { count } = lookOf(target)
           const look = { count: count + 1, dueAt: isOpen ? now + RETRY_MS * 2 ** count : Infinity }
-          this.#looks.set(interest, (this.#looks.get(interest) ?? new Map()).set(keyOf(target), look))
+          this.#looks.getOrInsertComputed(interest, () => new Map()).set(keyOf(target), look)
         }
       }
       const dueAt = targets.reduce((soonest, target) => Math.min(soonest, lookOf(target).dueAt), Infinity)

@@ -13,21 +13,17 @@ export const makeShapes = (): ((event: WatchedEvent) => LogShape) => {
    * computed.
    */
   const byParameters = new Map<WatchedEvent["parameters"], LogShape>()
-  return ({ name, signature, parameters, topic0 }) => {
-    const known = byParameters.get(parameters)
-    if (known !== undefined) return known
-    const anonymous = topic0 === null
-    const key = `${anonymous} ${formName(signature, parameters)}`
-    const shape = shapes.get(key) ?? {
-      name,
-      signature,
-      decode: compileArguments({ signature, parameters, firstTopic: anonymous ? 0 : 1 }),
-      fits: anonymous && signature !== ANY_EVENT ? compileFit(parameters) : null,
-    }
-    shapes.set(key, shape)
-    byParameters.set(parameters, shape)
-    return shape
-  }
+  return ({ name, signature, parameters, topic0 }) =>
+    byParameters.getOrInsertComputed(parameters, () => {
+      const anonymous = topic0 === null
+      const key = `${anonymous} ${formName(signature, parameters)}`
+      return shapes.getOrInsertComputed(key, () => ({
+        name,
+        signature,
+        decode: compileArguments({ signature, parameters, firstTopic: anonymous ? 0 : 1 }),
+        fits: anonymous && signature !== ANY_EVENT ? compileFit(parameters) : null,
+      }))
+    })
 }
 
 /** Buckets by the count of topics. */

@@ -121,6 +121,13 @@ export const topicLists = (
     const { name, type } = parameter
     const written = args[name]
     if (!isListReference(written)) return []
-    if (!formats.has(type)) formats.set(type, makeFormat(parameter))
-    return [{ ...formats.get(type)!, ...written, path: `args.${name}`, field: ["args", name], position: first + i }]
+    return [
+      {
+        ...formats.getOrInsertComputed(type, () => makeFormat(parameter)),
+        ...written,
+        path: `args.${name}`,
+        field: ["args", name],
+        position: first + i,
+      },
+    ]
   })

@@ -37,10 +37,7 @@ const KEPT_VALUES = 50_000
 
 const kept = new BoundedMap<string, number>(KEPT_VALUES)
 
-const keptPositionsOf = (value: string): number => {
-  if (!kept.has(value)) kept.set(value, positionsOf(value))
-  return kept.get(value)!
-}
+const keptPositionsOf = (value: string): number => kept.getOrInsertComputed(value, positionsOf)
 
 /** The bits of watched addresses or topics, given as hex. They are kept, since each change of a monitor needs all again. */
 export const bloomBits = (values: ReadonlyArray<string>): BloomBits => bitsAt(values.map(keptPositionsOf))

@@ -82,8 +82,7 @@ export class FundsRouting {
   }
 
   add(interest: Interest<FundsSelector>): void {
-    for (const address of listedBy(interest.selector))
-      this.#byAddress.set(address, [...(this.#byAddress.get(address) ?? []), interest])
+    for (const address of listedBy(interest.selector)) this.#byAddress.getOrInsert(address, []).push(interest)
   }
 
   /**
@@ -97,8 +96,7 @@ export class FundsRouting {
       for (const { id, selector } of new Set(transaction.keys.flatMap((key) => this.#byAddress.get(key) ?? []))) {
         const step = stepOf(selector, transaction)
         if (step === null) continue
-        if (!steps.has(id)) steps.set(id, [])
-        steps.get(id)!.push(step)
+        steps.getOrInsert(id, []).push(step)
       }
     }
     return steps

@@ -47,8 +47,7 @@ export class Summary {
   #addSkipped({ from, to, count, reason }: Skipped): void {
     // Reasons may differ only in the block that they name.
     const key = reason.replaceAll(/0x[\da-f]+|\d+/gi, "")
-    if (!this.#unread.has(key)) this.#unread.set(key, { reason, ranges: [] })
-    const { ranges } = this.#unread.get(key)!
+    const { ranges } = this.#unread.getOrInsertComputed(key, () => ({ reason, ranges: [] }))
     const last = ranges.at(-1)
     if (last?.to === from - 1) ranges[ranges.length - 1] = { from: last.from, to, count: last.count + count }
     else ranges.push({ from, to, count })

@@ -40,8 +40,8 @@ const totalsOf = (judged: ReadonlyArray<Judged>): ReadonlyArray<Total> => {
   const add = (column: Column, { asset = UNKNOWN_ASSET, amount }: Partial<Transfer>, sign = 1n) => {
     if (amount === undefined) return
     const key = normal(asset)
-    if (!totals.has(key)) totals.set(key, { asset, chain: 0n, ledger: 0n, inFlight: 0n, setAside: 0n })
-    totals.get(key)![column] += sign * BigInt(amount)
+    const total = totals.getOrInsert(key, { asset, chain: 0n, ledger: 0n, inFlight: 0n, setAside: 0n })
+    total[column] += sign * BigInt(amount)
   }
   for (const one of judged) {
     add("chain", paidOf(one) ?? {})

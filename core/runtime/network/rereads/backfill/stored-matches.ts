@@ -195,8 +195,7 @@ export const emitLive = Effect.fnUntraced(function* <E, R>(job: Backfill, after:
     for (const match of block) {
       const { alert, keptAt, cursor } = match
       if (alert !== undefined && (isLeftOut(match) || !fired.has(alert.id) || cursor.primary < job.from)) continue
-      if (!waiting.has(keptAt)) waiting.set(keptAt, [])
-      waiting.get(keptAt)!.push(match)
+      waiting.getOrInsert(keptAt, []).push(match)
     }
     const { primary } = block[0]!.cursor
     const emissions = [...Map.groupBy(waiting.get(primary) ?? [], ({ emission, id }) => emission ?? id).values()]

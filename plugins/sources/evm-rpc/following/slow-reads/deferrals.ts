@@ -297,9 +297,10 @@ export class Deferrals {
     return Array.from(
       Map.groupBy(deferrals, ({ interest }) => interest),
       ([id, own]) => {
-        const queue =
-          this.#queues.get(id) ?? new DeferralQueue(new Backlog(this.#chain.answers, this.#changes), pastUpTo)
-        this.#queues.set(id, queue)
+        const queue = this.#queues.getOrInsertComputed(
+          id,
+          () => new DeferralQueue(new Backlog(this.#chain.answers, this.#changes), pastUpTo),
+        )
         queue.backlog.add(own)
         queue.hasPast ||= queue.first!.cursor.primary <= queue.pastUpTo
         return queue

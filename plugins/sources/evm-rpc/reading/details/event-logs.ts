@@ -101,9 +101,9 @@ const fill = (bound: ReadonlyArray<Bound>, logs: ReadonlyArray<Log>): void => {
       const { name, isOptional } = matcher.list
       const parts = Array.from(addresses ?? [null], (address) => {
         const key = `${draft.interest.id} ${name} ${address}`
-        if (!selections.has(key))
-          selections.set(key, matcher.select(address === null ? logs : (byAddress.get(address) ?? [])))
-        return selections.get(key)!
+        return selections.getOrInsertComputed(key, () =>
+          matcher.select(address === null ? logs : (byAddress.get(address) ?? [])),
+        )
       })
       const list = listOf(parts, ownLog)
       if (typeof list === "string" && isOptional) values[name] = null

@@ -72,7 +72,6 @@ export class TraceTraits {
 
   /** Notes that the node answered the traces of a block with errors. Returns for how long it has, in ms. */
   noteErrors(hash: string, now: number): number {
-    if (!this.#failingSince.has(hash)) this.#failingSince.set(hash, now)
-    return now - this.#failingSince.get(hash)!
+    return now - this.#failingSince.getOrInsert(hash, now)
   }
 }

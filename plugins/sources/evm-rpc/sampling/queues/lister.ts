@@ -168,16 +168,14 @@ export class QueueLister {
   #isWorthListing(history: History, block: QueueBlock): Effect.Effect<boolean> {
     return Effect.map(Clock.currentTimeMillis, (now) => {
       if (!this.#isOutdated(block)) return true
-      if (!this.#restsUntil.has(history)) this.#restsUntil.set(history, now + CATCHING_UP_MS)
-      return now >= this.#restsUntil.get(history)!
+      return now >= this.#restsUntil.getOrInsert(history, now + CATCHING_UP_MS)
     })
   }
 
   /** Notes that the state of a queue's sample is gone, and returns for how long that has been so. */
   #secondsGone(history: History): Effect.Effect<number> {
     return Effect.map(Clock.currentTimeMillis, (now) => {
-      if (!this.#goneSince.has(history)) this.#goneSince.set(history, now)
-      return (now - this.#goneSince.get(history)!) / 1000
+      return (now - this.#goneSince.getOrInsert(history, now)) / 1000
     })
   }
 

@@ -17,7 +17,7 @@ export const withoutUnwantedCalls = (routing: TraceRouting, block: number, trace
       const { from, to } = frame
       if (frame.via === "create" || asTransaction(one, frame).value !== 0n) return true
       if (functions.has(functionOf(frame)) || interestsInCall(routing, block, from, to).length > 0) return true
-      omitted.set(from, (omitted.get(from) ?? new Set<string>()).add(to))
+      omitted.getOrInsertComputed(from, () => new Set()).add(to)
       return false
     })
     return frames.length > 0 || "receiver" in one ? [{ ...one, frames }] : []
