@@ -23,32 +23,21 @@ export interface EventStoreOptions {
   readonly name?: string
   /** The entity property that holds the tenant. Entities without it are shared. Default: `tenant`. */
   readonly tenantProperty?: string
-  /**
-   * Whether `orm.em` stands for the action's `em` during a run. Default: true. With false, it is MikroORM's plain manager:
-   * its writes commit by themselves, every rerun repeats them, and it is not limited to the run's tenant. You then
-   * get no warning if a service catches a refusal of `em`, forgets to flush, or changes an entity of `em.fork()`.
-   *
-   * With true, these rules hold for the services that an action without a `client` calls:
-   *
-   * - A `flush` writes nothing until the run commits, and MikroORM's `afterTransactionCommit` hook is not called. So a
-   *   "sent" flag that you flush before an email is lost if the run fails. Emit an event instead.
-   * - Pass `{ em: orm.em }` to `runtime.emit`, so that the event commits with the run.
-   * - If several runs share an in-memory queue of writes, wrap each write in `AsyncResource.bind`. Otherwise it belongs
-   *   to the run that drains the queue, and is lost if that run fails.
-   * - If a timer writes through `orm.em`, start it outside any action. A timer that a run starts stays tied to that
-   *   run, and its writes are rejected if the run fails.
-   */
-  readonly joinRuns?: boolean
 }
 
-const KEYS: OptionKeys<EventStoreOptions> = { name: true, tenantProperty: true, joinRuns: true }
+const KEYS: OptionKeys<EventStoreOptions> = { name: true, tenantProperty: true }
 
-/** Refuses unknown options, and a `joinRuns` such as the text "false", which would count as true. */
-const checkOptions = (joinRuns: unknown, unknown: ReadonlyArray<Problem>): void =>
-  refuseInvalid("the event store", [
-    ...unknown,
-    ...(typeof joinRuns === "boolean" ? [] : [{ path: "joinRuns", message: "must be true or false" }]),
-  ])
+const JOIN_RUNS: Problem = {
+  path: "joinRuns",
+  message:
+    "is not an option, because the event store's orm.em always writes with the action that calls it. Remove it. " +
+    "If an action needs locks, SQL or generated keys, give it client: fromMikroOrm(orm, { isolation }). " +
+    "If writes must commit by themselves, make them through a MikroORM instance that is not the event store's",
+}
+
+/** Refuses unknown options. `joinRuns` is named, because `layerRuntime` would take it for one of MikroORM's. */
+const checkOptions = (options: object, unknown: ReadonlyArray<Problem>): void =>
+  refuseInvalid("the event store", "joinRuns" in options ? [JOIN_RUNS] : unknown)
 
 const checkName = (name: string): Effect.Effect<void, DefinitionInvalid> => {
   const problems = [...nameProblems(name)]
@@ -79,7 +68,20 @@ const layerOf = <E, R>(origin: StoreOrigin, open: Effect.Effect<EventStore["Serv
   return layer
 }
 
-/** The database that a program's actions write to. */
+/**
+ * The database that a program's actions write to.
+ *
+ * During a run, its `orm.em` stands for the action's `em`. These rules hold for the services that an action without a
+ * `client` calls:
+ *
+ * - A `flush` writes nothing until the run commits, and MikroORM's `afterTransactionCommit` hook is not called. So a
+ *   "sent" flag that you flush before an email is lost if the run fails. Emit an event instead.
+ * - Pass `{ em: orm.em }` to `runtime.emit`, so that the event commits with the run.
+ * - If several runs share an in-memory queue of writes, wrap each write in `AsyncResource.bind`. Otherwise it belongs
+ *   to the run that drains the queue, and is lost if that run fails.
+ * - If a timer writes through `orm.em`, start it outside any action. A timer that a run starts stays tied to that
+ *   run, and its writes are rejected if the run fails.
+ */
 export class EventStore extends Context.Service<
   EventStore,
   {
@@ -87,7 +89,6 @@ export class EventStore extends Context.Service<
     readonly orm: MikroORM
     readonly database: "sqlite" | "postgres"
     readonly tenantProperty: string
-    readonly joinRuns?: boolean
     /** @internal Set if each connection of `orm` waits until a commit is on disk. */
     readonly hasDurableSessions?: boolean
     /** @internal Identifies the test that uses this database. */
@@ -123,8 +124,8 @@ export class EventStore extends Context.Service<
     orm: MikroORM<any, any, any>,
     options: EventStoreOptions = {},
   ): Layer.Layer<EventStore, EventTablesError | DefinitionInvalid> => {
-    const { name = "program", tenantProperty = "tenant", joinRuns = true } = options
-    checkOptions(joinRuns, unknownOptions(options, KEYS))
+    const { name = "program", tenantProperty = "tenant" } = options
+    checkOptions(options, unknownOptions(options, KEYS))
     const isProtected = hidesStoreTables(orm)
     hideTables(orm, [STORE_TABLES])
     return layerOf(
@@ -140,7 +141,7 @@ export class EventStore extends Context.Service<
           )
         }
         if (database === "postgres") yield* Effect.promise(() => watchPoolOf(orm.em))
-        return EventStore.of({ name, orm: orm as MikroORM, database, tenantProperty, joinRuns })
+        return EventStore.of({ name, orm: orm as MikroORM, database, tenantProperty })
       }),
     )
   }
@@ -167,8 +168,8 @@ export class EventStore extends Context.Service<
     entities: NonNullable<OrmOptions["entities"]> = [],
     options: EventStoreOptions = {},
   ): Layer.Layer<EventStore, EventTablesError | DatabaseUnusable | DefinitionInvalid> => {
-    const { name = "program", tenantProperty = "tenant", joinRuns = true } = options
-    checkOptions(joinRuns, unknownOptions(options, KEYS))
+    const { name = "program", tenantProperty = "tenant" } = options
+    checkOptions(options, unknownOptions(options, KEYS))
     return layerOf(
       { _tag: "Postgres", entities, options },
       Effect.gen(function* () {
@@ -176,7 +177,7 @@ export class EventStore extends Context.Service<
         // The driver is slow to load.
         const { openPostgres } = yield* Effect.promise(() => import("./store/postgres.ts"))
         const orm = yield* openPostgres(name, Redacted.isRedacted(url) ? url : Redacted.make(url), entities)
-        return EventStore.of({ name, orm, database: "postgres", tenantProperty, joinRuns, hasDurableSessions: true })
+        return EventStore.of({ name, orm, database: "postgres", tenantProperty, hasDurableSessions: true })
       }),
     )
   }
@@ -208,7 +209,6 @@ export class EventStore extends Context.Service<
    */
   static readonly layerRuntime = ({
     tenantProperty = "tenant",
-    joinRuns = true,
     prepare = async () => {},
     ...options
   }: OrmOptions &
@@ -217,7 +217,7 @@ export class EventStore extends Context.Service<
     }): Layer.Layer<EventStore, StorageError | PrepareFailed, Storage> => {
     // The other keys are MikroORM's.
     const keys = { ...KEYS, name: false, prepare: true, entities: true, entitiesTs: false }
-    checkOptions(joinRuns, unknownOptions(options, keys, { hasOtherKeys: true }))
+    checkOptions(options, unknownOptions(options, keys, { hasOtherKeys: true }))
     return layerOf(
       { _tag: "Runtime" },
       Effect.gen(function* () {
@@ -236,7 +236,7 @@ export class EventStore extends Context.Service<
           effectOf("prepare", async () => void (await prepare(orm)), { warning: awaitedEffectWarning("prepare") }),
           (cause) => new PrepareFailed({ reason: errorText(cause), cause }),
         )
-        return EventStore.of({ name: RUNTIME, orm, database: storage.database, tenantProperty, joinRuns })
+        return EventStore.of({ name: RUNTIME, orm, database: storage.database, tenantProperty })
       }),
     )
   }

@@ -1,4 +1,4 @@
-/* Programs that were right on 0.8.0, whose actions use `orm.em`. Without `joinRuns: false`, this file passes on that release. */
+/* Programs that were right on 0.8.0, whose actions use `orm.em`. As its upgrade step says, the event store has another instance. */
 import { defineEntity, LockMode, MikroORM, p } from "@mikro-orm/postgresql"
 import { Action, type ActionContext, Blockwatcher, EventStore, EventType, layerSqlite } from "blockwatcher"
 import { Effect, Schema } from "effect"
@@ -35,9 +35,11 @@ const handle = async (orm: MikroORM<any, any>, ids: ReadonlyArray<string>, run: 
       return run({ id, attempt: attempts.get(id)!, em })
     },
   })
+  const ofStore = await MikroORM.init({ entities: [Wallet, Note], clientUrl: orm.config.get("clientUrl")! })
+  onTestFinished(() => ofStore.close(true))
   const runtime = await Blockwatcher.start({
     storage: layerSqlite({ path: ":memory:" }),
-    eventStore: EventStore.layer(orm, { joinRuns: false }),
+    eventStore: EventStore.layer(ofStore),
     actions: [action],
   })
   onTestFinished(() => runtime.stop())
@@ -145,15 +147,4 @@ it("a timer that a failed run has started goes on writing", async () => {
   })
   expect(await written.promise).toBeUndefined()
   expect(await notes()).toEqual(["a"])
-})
-
-it("an action may try a change on a copy, which is not written", async () => {
-  const { orm, wallets } = await openOrm()
-  await orm.em.fork().insert(Wallet, { id: "a", balance: 100 })
-  await handle(orm, ["a"], async ({ id, em }) => {
-    for (const fork of [em.fork(), orm.em.fork() as typeof em]) (await fork.findOneOrFail(Wallet, id)).balance = 0
-    expect(() => em.flush()).toThrow(/leave em.flush out$/)
-    expect(() => em.fork().create(Note, { text: id })).toThrow(/a fork is for reading/)
-  })
-  expect(await wallets()).toEqual([{ id: "a", balance: 100 }])
 })

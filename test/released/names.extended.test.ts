@@ -9,7 +9,9 @@ import { missing } from "./shapes.ts"
 const root = join(import.meta.dirname, "../..")
 
 /** The names that are gone, by kind. Add one only together with its gain and its upgrade step in CHANGELOG.md. */
-const REMOVED: Readonly<Record<string, ReadonlyArray<string>>> = {}
+const REMOVED: Readonly<Record<string, ReadonlyArray<string>>> = {
+  exports: ["blockwatcher: EventStore.joinRuns", "blockwatcher: EventStoreOptions.joinRuns"],
+}
 
 it.live.each(Object.entries(NAMES))("the names that the manual of 0.13.0 shows still exist: %s", ([kind, namesOf]) =>
   Effect.gen(function* () {

@@ -158,8 +158,7 @@ const watchBatchReads = (guarded: Methods<Guarded>): void => {
     guarded[method] = function (...args) {
       const reads = batchReadsOf(this)
       if (reads === undefined) return read.apply(this, args)
-      const result = reads.watch({ manager: this, method, args }, () => read.apply(this, args))
-      return this[RUN].isJoined ? this[RUN].notePending(result) : result
+      return this[RUN].notePending(reads.watch({ manager: this, method, args }, () => read.apply(this, args)))
     }
   }
   const { stream, clear } = guarded
@@ -174,24 +173,21 @@ const watchBatchReads = (guarded: Methods<Guarded>): void => {
 }
 
 /** The prototypes of guarded managers. All runs share them, because wrapping the methods for each costs as much as its write. */
-const guardedPrototypes = { joined: new WeakMap<Methods, object>(), apart: new WeakMap<Methods, object>() }
+const guardedPrototypes = new WeakMap<Methods, object>()
 
-/** Makes a manager refuse every write that would commit by itself, and report its reads and forks to a joined run. */
+/** Makes a manager refuse every write that would commit by itself, and report its reads and forks to the run. */
 export const guard = (em: EntityManager, run: StagedRun): void => {
   if (run.limit !== null) limitReads(em, run.limit)
   const original: Methods = Object.getPrototypeOf(em)
-  const prototypes = run.isJoined ? guardedPrototypes.joined : guardedPrototypes.apart
-  if (!prototypes.has(original)) {
+  if (!guardedPrototypes.has(original)) {
     const prototype: Methods<Guarded> = Object.create(original)
     refuseWrites(prototype, original)
     watchRefreshes(prototype)
-    if (run.isJoined) {
-      watchReads(prototype, original)
-      watchStrays(prototype, original)
-    }
+    watchReads(prototype, original)
+    watchStrays(prototype, original)
     watchBatchReads(prototype)
-    prototypes.set(original, prototype)
+    guardedPrototypes.set(original, prototype)
   }
-  const guarded: Guarded = Object.setPrototypeOf(em, prototypes.get(original)!)
+  const guarded: Guarded = Object.setPrototypeOf(em, guardedPrototypes.get(original)!)
   guarded[RUN] = run
 }

@@ -11,8 +11,6 @@ export interface Store extends Transactions {
   readonly database: "sqlite" | "postgres"
   /** The entity property that holds the tenant. */
   readonly tenantProperty: string
-  /** False if the program's managers stay out of the runs of actions. */
-  readonly joinRuns?: boolean | undefined
   /** Set if the runtime has opened the connections, and has told each to wait until a commit is on disk. */
   readonly hasDurableSessions?: boolean
   /**

@@ -65,8 +65,18 @@ describe("an unknown option", () => {
       (extra) => Provider.post({ name: "a", url: "http://127.0.0.1", repeat: "keyed", ...extra }),
     ],
     ["a client", "poolsize", "poolSize", (extra) => fromKysely(unchecked({ withoutPlugins: () => {} }), extra)],
-    ["EventStore.postgres", "joinRun", "joinRuns", (extra) => EventStore.postgres("postgres:///none", [], extra)],
-    ["EventStore.layerRuntime", "joinRun", "joinRuns", (extra) => EventStore.layerRuntime({ entities, ...extra })],
+    [
+      "EventStore.postgres",
+      "tenantPropery",
+      "tenantProperty",
+      (extra) => EventStore.postgres("postgres:///none", [], extra),
+    ],
+    [
+      "EventStore.layerRuntime",
+      "tenantPropery",
+      "tenantProperty",
+      (extra) => EventStore.layerRuntime({ entities, ...extra }),
+    ],
     ["layerSqlite", "paths", "path", (extra) => layerSqlite({ path: ":memory:", ...extra })],
     ["layerPostgres", "URL", "url", (extra) => layerPostgres({ url: "postgres:///none", ...extra })],
     ["GraphqlServer.layer", "tokenFile", "tokensFile", (extra) => GraphqlServer.layer({ token: null, ...extra })],
@@ -83,6 +93,14 @@ describe("an unknown option", () => {
     const defining = () => define({ [key]: "hunter2" })
     expect(defining).toThrow(suggesting(key, meant))
     expect(defining).not.toThrow("hunter2")
+  })
+
+  it.for([false, true])("joinRuns: %s is refused by each kind of event store, with what to do", (joinRuns) => {
+    const options = unchecked({ joinRuns })
+    const advice = /joinRuns: is not an option.*Remove it.*fromMikroOrm.*not the event store's/s
+    expect(() => EventStore.layer(unchecked({}), options)).toThrow(advice)
+    expect(() => EventStore.postgres("postgres:///none", [], options)).toThrow(advice)
+    expect(() => EventStore.layerRuntime({ entities, ...options })).toThrow(advice)
   })
 
   it("that resembles none is refused with the known ones", () => {

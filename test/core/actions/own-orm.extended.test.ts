@@ -1,6 +1,6 @@
 /* What a program can rely on if the event store uses its own MikroORM on PostgreSQL. */
 import { assert, it } from "@effect/vitest"
-import { EntityManager, IsolationLevel, MikroORM, raw } from "@mikro-orm/postgresql"
+import { type EntityManager, IsolationLevel, MikroORM, raw } from "@mikro-orm/postgresql"
 import { Clock, Duration, Effect } from "effect"
 import { TestClock } from "effect/testing"
 import { Action, EventStore, fromKysely, fromMikroOrm, layerSqlite } from "../../../core/index.ts"
@@ -13,10 +13,10 @@ import { Account, Credit, type Databases, entities, prepare, start } from "./pro
 
 const postgres = ownPostgresServer()
 
-const open = Effect.fnUntraced(function* (options: { readonly entityManager?: typeof EntityManager<any> } = {}) {
+const open = Effect.fnUntraced(function* () {
   const clientUrl = yield* postgres.database
   const orm = yield* Effect.acquireRelease(
-    wait(() => MikroORM.init({ entities, clientUrl, ...options })),
+    wait(() => MikroORM.init({ entities, clientUrl })),
     (opened) => wait(() => opened.close(true)),
   )
   yield* wait(() => prepare(orm))
@@ -53,28 +53,6 @@ it.live("a succeeded delivery outlasts a crash, although synchronous_commit was 
   }),
 )
 
-it.live("joinRuns: false wraps no method, and holds for each kind of store", () =>
-  Effect.gen(function* () {
-    class Manager extends EntityManager<any> {}
-    const { orm, databases } = yield* open({ entityManager: Manager })
-    const parts = () => [Reflect.ownKeys(Manager.prototype), Reflect.ownKeys(orm.em), orm.config.get("context")]
-    const before = parts()
-    const options = { joinRuns: false }
-    for (const [name, store] of [
-      ["program", EventStore.layer(orm, options)],
-      ["program", EventStore.postgres(yield* postgres.database, entities, options)],
-      ["runtime", EventStore.layerRuntime({ entities, prepare, ...options })],
-    ] as const) {
-      const run = (): Promise<unknown> => started.orm.em.insert(Credit, { id: "a", amount: "1" })
-      const action = Action.async({ name: "insert", on: Noted, retry: { maxAttempts: 1 }, run })
-      const started = yield* start({ ...databases, name, store }, [action])
-      assert.deepStrictEqual(parts(), before)
-      yield* Effect.andThen(started.actions.emit(Noted, { text: "" }), started.until("succeeded", "insert"))
-    }
-    assert.throws(() => EventStore.layer(orm, { joinRuns: "false" as never }), /joinRuns.*true or false/s)
-  }),
-)
-
 type Service = (injected: EntityManager) => Promise<unknown>
 
 const LOCK = "select id from accounts for update"
@@ -95,7 +73,7 @@ const PROTECTED: ReadonlyArray<Service> = [
   inTransaction((em) => em.getKysely<any>().selectFrom("accounts").selectAll().forUpdate().execute()),
 ]
 
-it.live.each([true, false])("fromMikroOrm allows locks and levels, and writes once, if joinRuns is %s", (joinRuns) =>
+it.live("fromMikroOrm allows locks and levels, and writes once", () =>
   Effect.gen(function* () {
     const { orm, databases, sql } = yield* open()
     let runs = 0
@@ -106,7 +84,7 @@ it.live.each([true, false])("fromMikroOrm allows locks and levels, and writes on
     }
     const client = fromMikroOrm(orm, { isolation: "serializable" })
     const action = Action.async({ name: "real", on: Noted, retry: AT_ONCE, client, run })
-    const { actions, until } = yield* start({ ...databases, store: EventStore.layer(orm, { joinRuns }) }, [action])
+    const { actions, until } = yield* start(databases, [action])
     yield* Effect.andThen(actions.emit(Noted, { text: "" }), until("succeeded", "real"))
     assert.deepStrictEqual(yield* sql("select id from credits"), [{ id: `${runs}` }])
     assert.isEmpty((yield* currentTroubles).filter(({ labels }) => labels["action"] === "real"))

@@ -115,7 +115,7 @@ const RESET = `truncate accounts, entries, vouchers, cards, cards_holders, limit
 
 /** Gives the tests of a file banks, each in a new database. */
 export const banks = (postgres = postgresServer()) => {
-  return Effect.fnUntraced(function* (storeOptions: { readonly joinRuns?: boolean } = {}) {
+  return Effect.fnUntraced(function* () {
     const url = yield* postgres.database
     const orm = yield* Effect.acquireRelease(
       wait(() => MikroORM.init({ entities: [Account, Entry, Voucher, Card, Limit, Statement], clientUrl: url })),
@@ -125,7 +125,7 @@ export const banks = (postgres = postgresServer()) => {
     const databases: Databases = {
       name: "program",
       storage: layerPostgres({ url: yield* postgres.database }),
-      store: EventStore.layer(orm, storeOptions),
+      store: EventStore.layer(orm),
     }
     const connection = orm.em.getConnection()
     // A statement that an action sends stands for another writer, so it leaves the run.

@@ -126,7 +126,6 @@ const through = (means: "em" | "tx", ways: Record<string, Withdraw>): Record<str
 
 interface Program {
   readonly name: string
-  readonly joinRuns?: boolean
   readonly hasClient?: boolean
   readonly ways: (orm: MikroORM) => Record<string, Teller["run"]>
 }
@@ -161,7 +160,6 @@ const PROGRAMS: ReadonlyArray<Program> = [
         }),
       ),
   },
-  { name: "em with joinRuns: false", joinRuns: false, ways: () => through("em", withChecks({ find: byEntries })) },
   {
     name: "the tx of MikroORM",
     hasClient: true,
@@ -198,7 +196,7 @@ const TOTALS = `select balance, (select sum(amount)::int from entries where acco
 
 it.live.each(PROGRAMS)("one of five withdrawals of 60 passes on a balance of 100, through $name", (program) =>
   Effect.gen(function* () {
-    const { orm, sql, reset, work } = yield* openBank({ joinRuns: program.joinRuns ?? true })
+    const { orm, sql, reset, work } = yield* openBank()
     const client = program.hasClient ? fromMikroOrm(orm, { isolation: "repeatable read" }) : undefined
     const wrong: Array<string> = []
     for (const [way, run] of Object.entries(program.ways(orm))) {

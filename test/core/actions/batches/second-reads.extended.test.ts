@@ -23,8 +23,8 @@ const SECOND_READS: Record<string, Read> = {
 }
 
 /** Gives a bank in which `race` commits another writer's change, in the first run or in every run. */
-const openRace = Effect.fnUntraced(function* (options: { readonly joinRuns?: boolean } = {}) {
-  const bank = yield* openBank(options)
+const openRace = Effect.fnUntraced(function* () {
+  const bank = yield* openBank()
   const play = Effect.fnUntraced(function* (
     act: (em: EntityManager, race: () => Promise<unknown>) => Promise<unknown>,
     { inEveryRun = false } = {},
@@ -41,9 +41,9 @@ const openRace = Effect.fnUntraced(function* (options: { readonly joinRuns?: boo
   return { ...bank, play }
 })
 
-it.live.each([true, false])("a run conflicts although it has read the row again, with joinRuns: %s", (joinRuns) =>
+it.live("a run conflicts although it has read the row again", () =>
   Effect.gen(function* () {
-    const { play } = yield* openRace({ joinRuns })
+    const { play } = yield* openRace()
     for (const [way, readAgain] of Object.entries(SECOND_READS)) {
       const changedFirst = yield* play(async (em, race) => {
         const account = await em.findOneOrFail(Account, ALICE)
@@ -91,9 +91,9 @@ it.live("a second read does not hide a conflict from a concurrencyCheck", () =>
   }),
 )
 
-it.live.each([true, false])("a run may refresh a busy row, or only read it, with joinRuns: %s", (joinRuns) =>
+it.live("a run may refresh a busy row, or only read it", () =>
   Effect.gen(function* () {
-    const { play } = yield* openRace({ joinRuns })
+    const { play } = yield* openRace()
     const refreshes: Record<string, Read> = {
       refresh: async (em) => em.refresh(await em.findOneOrFail(Account, ALICE)),
       "the option refresh": (em) => em.find(Account, { name: "alice" }, { refresh: true }),

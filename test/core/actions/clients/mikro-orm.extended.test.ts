@@ -37,7 +37,6 @@ type Opened = Effect.Success<typeof open>
 
 describe.each([
   { name: "the same ORM", storeOf: ({ orm }: Opened) => EventStore.layer(orm) },
-  { name: "the same ORM without joinRuns", storeOf: ({ orm }: Opened) => EventStore.layer(orm, { joinRuns: false }) },
   { name: "another ORM", storeOf: ({ url }: Opened) => EventStore.postgres(`${url}?schema=blockwatcher`) },
 ])("with an event store on $name", ({ storeOf }) => {
   it.live("a service's native writes, generated keys, savepoints and events take effect once", () =>
