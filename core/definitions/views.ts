@@ -22,7 +22,7 @@ export interface NetworkView extends NetworkDefinition {
   readonly state: NetworkState
   readonly error: string | null
   /** A stable name for `error`, such as `network_idle`. */
-  readonly errorCode?: string | null
+  readonly errorCode: string | null
   /** A normal wait, such as for confirmations. */
   readonly waitingFor: string | null
   /** Why a setting has no effect, and what to do. */
@@ -32,9 +32,9 @@ export interface NetworkView extends NetworkDefinition {
   /** How far the checkpoint trails the head, in primaries (blocks). Null while the head is unknown. */
   readonly lag: number | null
   /** The lag in seconds of the chain's time, or null while that is unknown. */
-  readonly lagSeconds?: number | null
+  readonly lagSeconds: number | null
   /** Whether a fault says that events are not seen in time, although there may be no `error`. */
-  readonly isLate?: boolean
+  readonly isLate: boolean
   /** False if its positions are not the blocks of a chain. */
   readonly isChain?: boolean
   /** @internal Set if a sink or an action waits for confirmations. */
@@ -68,7 +68,7 @@ export interface MonitorView extends MonitorDefinition {
   /** Why it may not do what was meant. */
   readonly warning: string | null
   /** The `warning` without the monitor's silences, which somebody wanted. */
-  readonly warningWithoutSilences?: string | null
+  readonly warningWithoutSilences: string | null
   /** The id of the watch that derives it, if one does. */
   readonly watch?: string
 }

@@ -3,7 +3,7 @@ import { Signal } from "../../base/signal.ts"
 import { isGone } from "../../storage/holder.ts"
 import { type Placeable, plan, TOLERANCE } from "./assign-networks.ts"
 import { candidatesFor, Parts } from "./local-server.ts"
-import { Claim, Move } from "./messages.ts"
+import { Claim, Move, refusalFor } from "./messages.ts"
 import type { Member } from "./remote-servers.ts"
 
 const REBALANCING_MS = 10_000
@@ -64,7 +64,7 @@ export const makeLeader = Effect.gen(function* () {
         ? transport.ask(to, Claim, { network })
         : transport.ask(from, Move, { network, to, pin: false })
       const refusal = yield* request.pipe(
-        Effect.catch((error) => Effect.succeed(error.message)),
+        Effect.catch((error) => Effect.succeed(refusalFor(error.message))),
         Effect.tap((answer) => (answer === null ? leases.untilNextRead : leases.refresh)),
         Effect.ensuring(Effect.sync(() => moving.delete(network))),
       )
@@ -72,7 +72,7 @@ export const makeLeader = Effect.gen(function* () {
       const avoided = isClaim ? failed.claims : failed.moves
       avoided.add(`${to} ${network}`)
       leases.refreshSoon()
-      yield* Effect.logDebug(`network ${network} was not moved to server ${to}: ${refusal}`)
+      yield* Effect.logDebug(`network ${network} was not moved to server ${to}: ${refusal.reason}`)
       yield* Effect.sleep(AVOID_MS)
       avoided.delete(`${to} ${network}`)
     },

@@ -33,11 +33,20 @@ const Report = Schema.Struct({
 })
 export type Report = typeof Report.Type
 
-/** Why a request was not carried out; null if it was. */
-const Refusal = Schema.NullOr(Schema.String)
+/** Why a request was not carried out. */
+const Refusal = Schema.Struct({
+  /** A move that is refused as `between_owners` will soon be possible, and so is tried again. */
+  code: Schema.Literals(["between_owners", "other"]),
+  reason: Schema.String,
+})
+export type Refusal = typeof Refusal.Type
 
-/** The refusal of a move that will soon be possible. Other servers compare it, so it is a code and cannot be reworded. */
-export const BETWEEN_OWNERS = "it is changing its owner; try again"
+export const refusalFor = (reason: string): Refusal => ({ code: "other", reason })
+
+export const BETWEEN_OWNERS: Refusal = { code: "between_owners", reason: "it is changing its owner; try again" }
+
+/** Null if the request was carried out. */
+const Outcome = Schema.NullOr(Refusal)
 
 export const GetReport = { topic: "cluster.report.v1", request: Schema.Struct({}), answer: Report }
 
@@ -52,21 +61,21 @@ export const Changed = {
 export const Prepare = {
   topic: "cluster.prepare.v1",
   request: Schema.Struct({ network: Schema.String, pin: Schema.Boolean }),
-  answer: Refusal,
+  answer: Outcome,
 }
 
 /** Asks a server to claim a network. It answers when it owns it. */
-export const Claim = { topic: "cluster.claim.v1", request: Schema.Struct({ network: Schema.String }), answer: Refusal }
+export const Claim = { topic: "cluster.claim.v1", request: Schema.Struct({ network: Schema.String }), answer: Outcome }
 
 /** Asks the owner to move a network. It answers when the other server owns it. */
 export const Move = {
   topic: "cluster.move.v1",
   request: Schema.Struct({ network: Schema.String, to: Schema.String, pin: Schema.Boolean }),
-  answer: Refusal,
+  answer: Outcome,
 }
 
 export const Drain = {
   topic: "cluster.drain.v1",
   request: Schema.Struct({ draining: Schema.Boolean }),
-  answer: Refusal,
+  answer: Outcome,
 }

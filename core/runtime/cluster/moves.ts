@@ -1,6 +1,6 @@
 import { Effect, Metric, Schedule } from "effect"
 import { candidatesFor, type Entry, Parts } from "./local-server.ts"
-import { BETWEEN_OWNERS, Claim, Drain, Move, Prepare } from "./messages.ts"
+import { BETWEEN_OWNERS, Claim, Drain, Move, Prepare, type Refusal, refusalFor } from "./messages.ts"
 import { moves } from "./metrics.ts"
 
 /**
@@ -18,25 +18,27 @@ const CLAIM_MS = 5_000
 /** How long a drain waits while none of its networks is moving. */
 const DRAIN_STALL_MS = 10_000
 
-const refusalOf = (work: Effect.Effect<unknown, string>) =>
-  Effect.match(work, { onSuccess: () => null, onFailure: (reason) => reason })
+const refuse = (reason: string) => Effect.fail(refusalFor(reason))
 
-const agreed = (request: Effect.Effect<string | null, Error>) =>
+const refusalOf = (work: Effect.Effect<unknown, Refusal>) =>
+  Effect.match(work, { onSuccess: () => null, onFailure: (refusal) => refusal })
+
+const agreed = (request: Effect.Effect<Refusal | null, Error>) =>
   Effect.matchEffect(request, {
-    onFailure: ({ message }) => Effect.fail(message),
+    onFailure: ({ message }) => refuse(message),
     onSuccess: (refusal) => (refusal === null ? Effect.void : Effect.fail(refusal)),
   })
 
-/** Answers the requests that move networks to and from this server. A handler fails with the reason of its refusal. */
+/** Answers the requests that move networks to and from this server. A handler fails with its refusal. */
 export const answerMoves = Effect.gen(function* () {
   const { self, remotes, leases, transport } = yield* Parts
   const name = `server ${self.address}`
   const leaving = new Set<string>()
 
-  const entryOf = (network: string): Effect.Effect<Entry, string> => {
+  const entryOf = (network: string): Effect.Effect<Entry, Refusal> => {
     const entry = self.entries.get(network)
-    if (entry === undefined) return Effect.fail(`${name} has not loaded it yet; try again`)
-    return entry.local.isEnding() ? Effect.fail(`${name} is stopping it`) : Effect.succeed(entry)
+    if (entry === undefined) return refuse(`${name} has not loaded it yet; try again`)
+    return entry.local.isEnding() ? refuse(`${name} is stopping it`) : Effect.succeed(entry)
   }
 
   const isCandidate = (network: string) => candidatesFor(network, self.members()).includes(self.address)
@@ -45,12 +47,12 @@ export const answerMoves = Effect.gen(function* () {
     if (pin) yield* eventually(CLAIM_MS, () => self.entries.has(network))
     const entry = yield* entryOf(network)
     if (self.isDraining())
-      return yield* Effect.fail(`${name} is drained or stopping; choose another server, or end its drain`)
+      return yield* refuse(`${name} is drained or stopping; choose another server, or end its drain`)
     if (!leases.isPresent()) yield* leases.refresh
-    if (!leases.isPresent()) return yield* Effect.fail(`${name} cannot reach the database`)
+    if (!leases.isPresent()) return yield* refuse(`${name} cannot reach the database`)
     const obstacle = entry.local.obstacle()
     if (obstacle !== null && !isCandidate(network)) {
-      return yield* Effect.fail(`it cannot run on ${name}: ${obstacle}`)
+      return yield* refuse(`it cannot run on ${name}: ${obstacle}`)
     }
     entry.pinned = pin
     if (pin) self.announce()
@@ -69,7 +71,7 @@ export const answerMoves = Effect.gen(function* () {
         eventually(CLAIM_MS, () => entry.local.isOwned() || entry.local.isEnding()),
         Effect.andThen(leases.untilNextRead, eventually(CLAIM_MS, isTaken)),
       )
-      if (!entry.local.isOwned()) return yield* Effect.fail(`${name} could not claim it; try again`)
+      if (!entry.local.isOwned()) return yield* refuse(`${name} could not claim it; try again`)
     },
     Effect.scoped,
     refusalOf,
@@ -80,7 +82,7 @@ export const answerMoves = Effect.gen(function* () {
       const entry = yield* entryOf(network)
       if (!entry.local.isOwned() || leaving.has(network)) return yield* Effect.fail(BETWEEN_OWNERS)
       // The leader may have planned with an old report.
-      if (!pin && entry.pinned && isCandidate(network)) return yield* Effect.fail("it is pinned")
+      if (!pin && entry.pinned && isCandidate(network)) return yield* refuse("it is pinned")
       yield* Effect.acquireRelease(
         Effect.sync(() => leaving.add(network)),
         () => Effect.sync(() => leaving.delete(network)),
@@ -89,7 +91,7 @@ export const answerMoves = Effect.gen(function* () {
       if (to === self.address) return
       if (pin) yield* remotes.refresh(to)
       const successor = remotes.all.get(to)?.member?.holder
-      if (successor === undefined) return yield* Effect.fail(`${name} is not connected to server ${to}; try again`)
+      if (successor === undefined) return yield* refuse(`${name} is not connected to server ${to}; try again`)
       yield* Effect.annotateLogs(Effect.logInfo(`moving the network to server ${to}`), { network })
       yield* entry.local.handOver(successor)
       yield* Metric.update(moves, 1)
@@ -112,14 +114,14 @@ export const answerMoves = Effect.gen(function* () {
     const members = self.members()
     const stuck = owned().filter((id) => candidatesFor(id, members).every((address) => address === self.address))
     if (stuck.length > 0) {
-      return yield* Effect.fail(`no other server can take ${stuck.join(", ")}; start one that can, and try again`)
+      return yield* refuse(`no other server can take ${stuck.join(", ")}; start one that can, and try again`)
     }
     self.setDraining(true)
     yield* Effect.logInfo("draining this server: its networks move to the others")
     const isOver = () => !self.isDraining() || (owned().length === 0 && leaving.size === 0)
     for (let before = owned().length; !(yield* eventually(DRAIN_STALL_MS, isOver)); before = owned().length) {
       if (leaving.size > 0 || owned().length < before) continue
-      return yield* Effect.fail(`it still runs ${owned().join(", ")}, and moves them as soon as it can`)
+      return yield* refuse(`it still runs ${owned().join(", ")}, and moves them as soon as it can`)
     }
   }, refusalOf)
 

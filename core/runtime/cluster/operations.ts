@@ -6,7 +6,7 @@ import { Unreachable } from "./error.ts"
 import { serverOf } from "./leases.ts"
 import { IDLE_LOAD } from "./load.ts"
 import type { Parts } from "./local-server.ts"
-import { BETWEEN_OWNERS, Drain, Move } from "./messages.ts"
+import { BETWEEN_OWNERS, Drain, Move, refusalFor } from "./messages.ts"
 
 /** The members as last seen. A server that has stopped is listed until it owns nothing. */
 export const listServers = ({ self, remotes, leases }: Parts["Service"]): ReadonlyArray<Server> => {
@@ -63,7 +63,7 @@ export const makeOperations = (parts: Parts["Service"]): ClusterOperations => {
     const holder = leases.holderOf(network)
     if (holder === null) return BETWEEN_OWNERS
     const owner = routeTo(holder)
-    return owner === null ? outside(holder) : yield* transport.ask(owner, Move, { network, to, pin: true })
+    return owner === null ? refusalFor(outside(holder)) : yield* transport.ask(owner, Move, { network, to, pin: true })
   })
 
   return {
@@ -73,13 +73,14 @@ export const makeOperations = (parts: Parts["Service"]): ClusterOperations => {
       yield* findServer(to)
       const refusal = yield* tryMove(network, to).pipe(
         Effect.repeat({
-          while: (answer) => answer === BETWEEN_OWNERS,
+          while: (answer) => answer?.code === "between_owners",
           schedule: Schedule.passthrough(Schedule.spaced("100 millis")),
           times: 100,
         }),
-        Effect.catchTag("Unreachable", ({ message }) => Effect.succeed(message)),
+        Effect.catchTag("Unreachable", ({ message }) => Effect.succeed(refusalFor(message))),
       )
-      if (refusal !== null) return yield* new Conflict({ reason: `cannot move network "${network}": ${refusal}` })
+      if (refusal !== null)
+        return yield* new Conflict({ reason: `cannot move network "${network}": ${refusal.reason}` })
       yield* leases.refresh
     }),
     drainServer: Effect.fnUntraced(function* (address, draining) {
@@ -87,7 +88,8 @@ export const makeOperations = (parts: Parts["Service"]): ClusterOperations => {
       const refusal = yield* transport
         .ask(address, Drain, { draining })
         .pipe(Effect.mapError((cause) => new Conflict({ reason: cause.message, cause })))
-      if (refusal !== null) return yield* new Conflict({ reason: `server ${address} is not drained: ${refusal}` })
+      if (refusal !== null)
+        return yield* new Conflict({ reason: `server ${address} is not drained: ${refusal.reason}` })
       yield* Effect.andThen(remotes.refresh(address), leases.refresh)
       return yield* findServer(address)
     }),

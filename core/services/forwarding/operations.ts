@@ -40,6 +40,8 @@ const activity = {
   warning: Text,
   checkpoint: Schema.NullOr(Schema.Struct({ network: Schema.String, cursor: Cursor, updatedAt: Schema.Finite })),
   head: Schema.NullOr(Cursor),
+  lagSeconds: Schema.NullOr(Schema.Finite),
+  isLate: Schema.Boolean,
   inFlightEvents: Schema.Int,
   waits: optional(Waits),
 }
@@ -54,10 +56,8 @@ const Network = Schema.Struct({
   revision: Schema.String,
   ...activity,
   lag: Schema.NullOr(Schema.Int),
-  lagSeconds: optional(Schema.NullOr(Schema.Finite)),
-  isLate: optional(Schema.Boolean),
   deadLetterCount: Schema.Int,
-  errorCode: optional(Text),
+  errorCode: Text,
 })
 
 /** A condition of a network. Its code is any text, because it may be one that only a newer release knows. */
@@ -76,8 +76,6 @@ export const NetworkReport = Schema.Struct({
     ...activity,
     idle: Schema.Boolean,
     isHeadStale: Schema.Boolean,
-    lagSeconds: Schema.NullOr(Schema.Finite),
-    isLate: Schema.Boolean,
     conditions: Schema.Array(Condition),
     backlogs: Schema.Array(Schema.Struct({ sink: Schema.String, deliveries: Schema.Int, since: Schema.Finite })),
     orphans: Schema.Array(
@@ -103,11 +101,11 @@ export const NetworkReport = Schema.Struct({
       effectiveFrom: Schema.NullOr(Cursor),
       error: Text,
       isWaiting: optional(Schema.Literal(true)),
-      warning: optional(Text),
-      warningWithoutSilences: optional(Text),
+      warning: Text,
+      warningWithoutSilences: Text,
     }),
   ),
-  monitorErrors: optional(Schema.Array(Schema.Struct({ monitor: Schema.String, error: Schema.String }))),
+  monitorErrors: Schema.Array(Schema.Struct({ monitor: Schema.String, error: Schema.String })),
   /** The problems of the network's monitors, in the answer to `reportFaults`. */
   problems: Schema.optionalKey(
     Schema.Array(
@@ -186,8 +184,8 @@ export const report = {
   output: Schema.Struct({
     networks: Schema.Array(NetworkReport),
     failedSinks: Schema.Array(Schema.Struct({ id: Schema.String, error: Text })),
-    blockedSinks: Schema.optionalKey(Schema.Array(Schema.Struct({ id: Schema.String, error: Text }))),
-    troubles: Schema.optionalKey(Schema.Array(Trouble)),
+    blockedSinks: Schema.Array(Schema.Struct({ id: Schema.String, error: Text })),
+    troubles: Schema.Array(Trouble),
   }),
   error: Schema.Never,
 }
@@ -238,7 +236,7 @@ export const pauseNetwork = { ...atomic, name: "pauseNetwork", input: Schema.Nul
 export const resumeNetwork = {
   ...pauseNetwork,
   name: "resumeNetwork",
-  input: Schema.Struct({ endJournalGap: Schema.optionalKey(Schema.Boolean) }),
+  input: Schema.Struct({ endJournalGap: Schema.Boolean }),
 }
 
 export const rewindNetwork = {
@@ -274,7 +272,7 @@ export const recheckNetwork = {
     checked: Schema.Int,
     found: Schema.Int,
     unchecked: Schema.Array(Schema.Struct({ from: Schema.Int, to: Schema.Int, monitor: Text, reason: Schema.String })),
-    monitors: optional(Schema.Array(Schema.Struct({ id: Schema.String, checkedFrom: Schema.NullOr(Schema.Int) }))),
+    monitors: Schema.Array(Schema.Struct({ id: Schema.String, checkedFrom: Schema.NullOr(Schema.Int) })),
   }),
   error: Schema.Union([NotFound, Refused]),
 }

@@ -4,7 +4,7 @@ import { TestClock } from "effect/testing"
 import { FITNESS } from "../../../../core/runtime/cluster/advice.ts"
 import { makeLeader } from "../../../../core/runtime/cluster/leader.ts"
 import { Parts } from "../../../../core/runtime/cluster/local-server.ts"
-import { Claim, type Move } from "../../../../core/runtime/cluster/messages.ts"
+import { Claim, type Move, type Refusal, refusalFor } from "../../../../core/runtime/cluster/messages.ts"
 import { memberOf } from "../../../../core/runtime/cluster/remote-servers.ts"
 import { makeHolder } from "../../../../core/storage/holder.ts"
 
@@ -16,7 +16,7 @@ import { makeHolder } from "../../../../core/storage/holder.ts"
 const setUp = Effect.fnUntraced(function* (
   size: number,
   servers: ReadonlyArray<string>,
-  answer: (topic: string, network: string, to: string) => Effect.Effect<string | null>,
+  answer: (topic: string, network: string, to: string) => Effect.Effect<Refusal | null>,
 ) {
   const networks = Array.from({ length: size }, (_, i) => ({
     id: `n${i}`,
@@ -48,7 +48,8 @@ const setUp = Effect.fnUntraced(function* (
   }
 })
 
-const onlyClaims = (topic: string) => Effect.succeed(topic === Claim.topic ? null : "its owner is stopping it")
+const onlyClaims = (topic: string) =>
+  Effect.succeed(topic === Claim.topic ? null : refusalFor("its owner is stopping it"))
 
 describe("the leader", () => {
   it.effect("gives a slow server its share of many networks, a few at a time", () =>
@@ -82,7 +83,8 @@ describe("the leader", () => {
 
   it.effect("turns to another server after a refused claim", () =>
     Effect.gen(function* () {
-      const refuse = (_topic: string, _network: string, to: string) => Effect.succeed(to === "old" ? "no" : null)
+      const refuse = (_topic: string, _network: string, to: string) =>
+        Effect.succeed(to === "old" ? refusalFor("no") : null)
       const { round, owners, ownedBy } = yield* setUp(2, ["old", "new"], refuse)
       owners.clear()
       yield* Effect.andThen(round(1), round(1))

@@ -31,8 +31,8 @@ export interface RecheckReport {
   /** Matches that had been missed. They are stored, and delivered like any others. */
   readonly found: number
   readonly unchecked: ReadonlyArray<UncheckedRange>
-  /** The enabled monitors. Absent if the network's owner runs a release that does not report them. */
-  readonly monitors?: ReadonlyArray<RecheckedMonitor>
+  /** The enabled monitors. */
+  readonly monitors: ReadonlyArray<RecheckedMonitor>
 }
 
 /** The budget of the spare rechecks of one skipped range. */
