@@ -1,4 +1,4 @@
-import module from "node:module"
+import { createRequire, findPackageJSON } from "node:module"
 import type { Socket } from "node:net"
 import type { TLSSocket } from "node:tls"
 import {
@@ -46,7 +46,7 @@ interface TransportModule {
 }
 
 // The client's `connect` takes no socket, and so would bypass the egress policy. This is the transport that it builds.
-const requireInClient = module.createRequire(module.findPackageJSON("@nats-io/transport-node", import.meta.url)!)
+const requireInClient = createRequire(findPackageJSON("@nats-io/transport-node", import.meta.url)!)
 const { NodeTransport, nodeResolveHost }: TransportModule = requireInClient("./lib/esm/node_transport.js")
 
 /**
