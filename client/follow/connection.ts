@@ -140,7 +140,9 @@ export async function* connect<Item extends Positioned>(
     const response = await inTime(post(body, connection.signal))
     if (!response.headers.get("content-type")?.startsWith("text/event-stream")) return yield await refusalOf(response)
     for await (const event of eventsOf(textsOf(response))) {
-      const [data, id, comment] = [event.get("data"), event.get("id"), event.get("")]
+      const data = event.get("data")
+      const id = event.get("id")
+      const comment = event.get("")
       if (data) yield messageOf<Item>(data) ?? wrongUrl(response)
       else if (id) yield { type: "start", position: id }
       else if (comment?.startsWith(WARNING))

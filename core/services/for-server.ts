@@ -28,6 +28,7 @@ export {
   type LetterSelection,
   type ReplayCounts,
 } from "./dead-letters.ts"
+export { MAX_REPLAYS } from "./dead-letters/across-networks.ts"
 export {
   type AlertPage,
   type CheckpointAdvanced,

@@ -14,7 +14,9 @@ const remembered = Array.from({ length: SLOTS }, () => ({ canonical: null as str
 const scratch = Buffer.alloc(42)
 const scratchDigits = scratch.subarray(2)
 
-const [LOWER_A, UPPER_A, EIGHT] = [0x61, 0x41, 0x38]
+const LOWER_A = 0x61
+const UPPER_A = 0x41
+const EIGHT = 0x38
 
 /**
  * Writes an address with the checksum of EIP-55: a letter is upper case if the digit at its place in the hash is 8 or

@@ -128,7 +128,8 @@ export const makeActionHold = Effect.fnUntraced(function* (parts: ProcessParts) 
   let requeuedIn: string | null = null
   /** Lets the held deliveries wait again if some of them may run now. The others are then parked again. */
   const requeue = Effect.gen(function* () {
-    const [held, current] = [heldNow(), situation()]
+    const held = heldNow()
+    const current = situation()
     const isDue = held === "none" || (held === "new" && requeuedIn !== current)
     let count = 0
     for (const store of isDue ? stores : []) {

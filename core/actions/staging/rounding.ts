@@ -144,7 +144,8 @@ export const findRoundedValues = (
 ): string | undefined => {
   for (const { property, type, keeps } of amountColumns.get(em.config)?.get(meta) ?? []) {
     const { name, customType } = property
-    const [value, before] = [values[name], stored[name]]
+    const value = values[name]
+    const before = stored[name]
     const amount = amountOf(value)
     if (amount === undefined || isSameAmount(amount, amountOf(before))) continue
     const what = `${meta.className}.${name}`

@@ -67,7 +67,8 @@ export const newLedgerFlaws = Effect.fnUntraced(function* (
   isInSet: (monitor: string) => boolean,
 ) {
   const { catalog, plugins, deletedMonitors } = context
-  const [networks, sinks] = [definitionsById(change.networks), definitionsById(change.sinks)]
+  const networks = definitionsById(change.networks)
+  const sinks = definitionsById(change.sinks)
   const edited = new Set(change.monitors.map(idOf))
   const editsShared = networks.size + sinks.size + change.routes.length > 0
   const others = editsShared ? [...catalog.monitors.values()].filter((entry) => !edited.has(idOf(entry))) : []

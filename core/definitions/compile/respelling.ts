@@ -51,7 +51,8 @@ export const keptRevision = (
   definition: MonitorDefinition,
 ): string | undefined => {
   if (stored?.definition.network !== definition.network) return undefined
-  const [before, after] = [stored.definition, definition]
+  const before = stored.definition
+  const after = definition
   if (isDeepStrictEqual(Struct.pick(before, MATCHING_KEYS), Struct.pick(after, MATCHING_KEYS)))
     return stored.matchRevision
   const selection = selectionOf(plugin, after)

@@ -39,7 +39,8 @@ export const evaluate = (
   try {
     const fields = source.fields()
     if (compiled.lists?.selects(fields, source.cursor.primary) === false) return null
-    const [event, id] = [compiled.render(fields), compiled.matchId(source.cursor, source.index, fields)]
+    const event = compiled.render(fields)
+    const id = compiled.matchId(source.cursor, source.index, fields)
     const report = matchEvents(definition.network, new Map([[compiled.id, compiled]]), () => sinks, [source], null)
     return { source, fields, event, id, report }
   } catch (error) {

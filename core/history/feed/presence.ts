@@ -53,7 +53,8 @@ export const keepPresence = Effect.fnUntraced(function* (
   const beat = Effect.gen(function* () {
     const { networks, trouble } = yield* look
     yield* setTrouble(trouble)
-    const [text, at] = [JSON.stringify(networks), yield* Clock.currentTimeMillis]
+    const text = JSON.stringify(networks)
+    const at = yield* Clock.currentTimeMillis
     if (text === stored.text && at - stored.at < RENEW_MS) return
     const blank = { ...own, heldPosition: null, scanned: null, scansTo: null, until: at + LASTS_MS }
     yield* storage.putOpenStreams(

@@ -47,7 +47,8 @@ export interface NetworkLetters {
   readonly discardAll: (selection: OfNetwork, limits: Omit<DiscardOptions, "all">) => Discarded
 }
 
-const MAX_REPLAYS = 10_000
+/** The most dead letters that one call replays. */
+export const MAX_REPLAYS = 10_000
 
 /**
  * How far a replay across networks has come: the cursor for the networks that were not asked yet, and then each other

@@ -1,6 +1,11 @@
 import { Effect } from "effect"
 import { namesNothing } from "../../../core/history/replays/for-server.ts"
-import { type DeadLetterReplay, DeadLetters, type ReplayCounts } from "../../../core/services/for-server.ts"
+import {
+  type DeadLetterReplay,
+  DeadLetters,
+  MAX_REPLAYS,
+  type ReplayCounts,
+} from "../../../core/services/for-server.ts"
 import { builder } from "../builder.ts"
 import { invalid } from "../errors.ts"
 import { defined } from "../input.ts"
@@ -61,8 +66,6 @@ const DeadLetterReplaysType = builder.objectRef<ReplayCounts>("DeadLetterReplays
     }),
   }),
 })
-
-const MAX_REPLAYS = 10_000
 
 /** How many dead letters a bulk replay sends. Throws INVALID outside 1 to 10,000; null means the default. */
 const replayCount = (first: number | null | undefined): number => {

@@ -16,7 +16,8 @@ const offerAt = Effect.fnUntraced(
   function* (chain: Chain, head: number) {
     const from = head - BLOCKS.least
     if (from < 1) return null
-    const [first, last] = [(yield* chain.headers(from, from))[0]!, (yield* chain.headers(head, head))[0]!]
+    const first = (yield* chain.headers(from, from))[0]!
+    const last = (yield* chain.headers(head, head))[0]!
     const blockMs = (1000 * ((last.timestamp ?? 0) - (first.timestamp ?? 0))) / BLOCKS.least
     const usualMs = knownChain(chain.chainId)?.usualFinalityMs ?? UNKNOWN_FINALITY_MS
     const blocks = Math.min(BLOCKS.most, Math.max(BLOCKS.least, Math.ceil(usualMs / Math.max(1, blockMs))))
