@@ -1,18 +1,17 @@
 /*
  * Requests one page of a JSON service, and says whether a failure is worth repeating.
  *
- * `readPage` sends the request, with the cached page's ETag unless it is a POST. It then checks the status, unpacks the
- * body within `max_bytes`, parses it, and takes the link to the next page from the `Link` header. `nextUrl` resolves
- * such a link, and refuses one to another origin, which would otherwise be sent the credentials.
+ * `readPage` sends the request, with the cached page's ETag unless it is a POST. `Egress` unpacks gzip within
+ * `max_bytes`. `readPage` then checks the status, parses the body, and takes the link to the next page from the `Link`
+ * header. `nextUrl` resolves such a link, and refuses one to another origin, which would otherwise be sent the credentials.
  *
  * For example, HTTP 304 returns the cached page. HTTP 429 with `Retry-After: 120` fails with a `waitMs` of 120,000, and
  * HTTP 503 without that header with 0. HTTP 404 fails without `waitMs`, because repeating the request would not help.
  */
-import { brotliDecompressSync, gunzipSync, inflateRawSync, inflateSync } from "node:zlib"
-import { Clock, Effect, Predicate, Result, Schema } from "effect"
+import { Clock, Effect, Result, Schema } from "effect"
 import { Egress, retryAfterMs, tooDeep } from "../../../core/plugin/index.ts"
 import { reportsErrors } from "./body.ts"
-import { MEBIBYTE, type Settings } from "./config.ts"
+import type { Settings } from "./config.ts"
 import { parseJson } from "./json.ts"
 
 /** A link of RFC 8288: its target, and its parameters up to the next comma outside quotes. */
@@ -44,7 +43,6 @@ export const nextUrl = (link: unknown, current: URL): Result.Result<URL | null, 
 }
 
 const TIMEOUT_MS = 30_000
-const MAX_ENCODINGS = 3
 const MAX_RETRY_AFTER_MS = 3_600_000
 
 /** A page could not be read. `reason` holds neither the URL's path nor the body, because both can contain secrets. */
@@ -66,49 +64,23 @@ export interface Page {
 
 const TOO_LARGE = "ask for smaller pages, or raise max_bytes"
 
-const sizeText = (bytes: number): string => (bytes % MEBIBYTE === 0 ? `${bytes / MEBIBYTE} MiB` : `${bytes} bytes`)
-
-/** The decompressors to try for each content encoding. Some services send `deflate` without its zlib header. */
-const UNPACKERS = new Map([
-  ["gzip", [gunzipSync]],
-  ["x-gzip", [gunzipSync]],
-  ["deflate", [inflateSync, inflateRawSync]],
-  ["br", [brotliDecompressSync]],
-])
-
-/**
- * Decompresses a body, or returns null if the result is too large. A body that is not in this encoding stays as it is,
- * because headers are often wrong.
- */
-const unpack = (body: Uint8Array | null, encoding: string, maxOutputLength: number): Uint8Array | null => {
-  if (body === null) return null
-  for (const unpacker of UNPACKERS.get(encoding.trim().toLowerCase()) ?? []) {
-    try {
-      return unpacker(body, { maxOutputLength })
-    } catch (error) {
-      if (Predicate.hasProperty(error, "code") && error.code === "ERR_BUFFER_TOO_LARGE") return null
-    }
-  }
-  return body
+/** Says why a body is not JSON, and what to do. It quotes nothing else of the header, which could hold a secret. */
+const whyNotJson = (body: Uint8Array, contentEncoding: string): string => {
+  const unasked = /\b(br|compress|deflate|zstd)\b/i.exec(contentEncoding)?.[0]
+  if (unasked !== undefined)
+    return `is compressed with ${unasked}, although only gzip was asked for; have the service send gzip or plain JSON`
+  const isGzip = body[0] === 0x1f && body[1] === 0x8b
+  return isGzip
+    ? 'is in gzip, but lacks the header "Content-Encoding: gzip"; have the service send it, or set url to plain JSON'
+    : "is not JSON; check url"
 }
 
-const parseBody = Effect.fnUntraced(function* (origin: string, body: Uint8Array, maxBytes: number, header: string) {
+const parseBody = Effect.fnUntraced(function* (origin: string, body: Uint8Array, contentEncoding: string) {
   const failed = (what: string) => new ReadFailed({ reason: `the answer of ${origin} ${what}` })
-  // A `.json.gz` file is served without the header.
-  const encodings = header === "" && body[0] === 0x1f && body[1] === 0x8b ? "gzip" : header
-  const bytes = encodings
-    .split(",", MAX_ENCODINGS)
-    .reduceRight<Uint8Array | null>((packed, encoding) => unpack(packed, encoding, maxBytes), body)
-  if (bytes === null) return yield* failed(`is larger than ${sizeText(maxBytes)} when unpacked; ${TOO_LARGE}`)
-  const text = new TextDecoder().decode(bytes)
-  const orPacked =
-    encodings !== "" && bytes === body ? ", or is damaged, or is not packed with gzip, deflate or br" : ""
+  const text = new TextDecoder().decode(body)
   // The parser's error quotes the body.
-  const json = yield* Effect.try({
-    try: () => parseJson(text),
-    catch: () => failed(`is not JSON${orPacked}; check url`),
-  })
-  return json === undefined ? yield* failed(`${tooDeep()}; check url`) : { json, text, bytes: bytes.length }
+  const json = yield* Effect.try({ try: () => parseJson(text), catch: () => failed(whyNotJson(body, contentEncoding)) })
+  return json === undefined ? yield* failed(`${tooDeep()}; check url`) : { json, text, bytes: body.length }
 })
 
 const adviceFor = (status: number, isPost: boolean): string => {
@@ -133,7 +105,6 @@ export const readPage = Effect.fnUntraced(function* (
       url,
       headers: {
         accept: "application/json",
-        "accept-encoding": "gzip, deflate, br",
         ...(posted && { "content-type": "application/json" }),
         ...headers,
         ...condition,
@@ -141,6 +112,7 @@ export const readPage = Effect.fnUntraced(function* (
       timeoutMs: TIMEOUT_MS,
       maxBytes,
       overflow: "fail",
+      gzip: true,
     })
     .pipe(
       Effect.mapError(
@@ -163,7 +135,7 @@ export const readPage = Effect.fnUntraced(function* (
       ? new ReadFailed({ reason, waitMs: Math.min(wait ?? 0, MAX_RETRY_AFTER_MS) })
       : new ReadFailed({ reason: `${reason}; ${adviceFor(status, posted !== undefined)}` })
   }
-  const content = yield* parseBody(url.origin, body, maxBytes, response.headers["content-encoding"] ?? "")
+  const content = yield* parseBody(url.origin, body, response.headers["content-encoding"] ?? "")
   if (posted !== undefined && reportsErrors(posted, content.json)) {
     const reason = `the answer of ${url.origin} reports "${posted.errorKey}", so it is not read; check body, and send it with curl to see why`
     return yield* new ReadFailed({ reason, waitMs: 0 })

@@ -1,6 +1,8 @@
-import { brotliCompressSync, deflateRawSync, deflateSync, gzipSync } from "node:zlib"
+import { brotliCompressSync, deflateSync, gzipSync, zstdCompressSync } from "node:zlib"
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
+import { Egress } from "../../../../core/plugin/index.ts"
+import { respond, startReceiver } from "../../../support/receiver.ts"
 import { makePolls, type Reply, summary } from "./polls.ts"
 
 const LIST = { items: "", id: "id" }
@@ -209,34 +211,44 @@ it.effect("a field that is nested thousands of levels deep is refused, naming th
 )
 
 describe("a compressed answer", () => {
-  const read = Effect.fnUntraced(function* (encoding: string, body: Buffer) {
-    const polls = yield* serving(LIST, { "/list": { headers: { "content-encoding": encoding }, body } })
-    return { events: summary(yield* polls.run()), error: polls.error }
-  })
+  const PAGE = '[{"id":1}]'
 
-  const PACKERS: ReadonlyArray<readonly [string, (body: Buffer) => Buffer]> = [
-    ["gzip", gzipSync],
-    ["X-Gzip", gzipSync],
-    ["", gzipSync],
-    ["deflate", deflateSync],
-    ["deflate", deflateRawSync],
-    ["br", brotliCompressSync],
-    ["deflate, br", (body) => brotliCompressSync(deflateSync(body))],
-  ]
+  const read = Effect.fnUntraced(
+    function* (encoding: string | null, body: Buffer | string) {
+      const service = yield* startReceiver()
+      service.always(respond(200, { headers: encoding === null ? {} : { "content-encoding": encoding }, body }))
+      const polls = yield* makePolls({ ...LIST, url: service.origin }, {}, yield* Egress)
+      const events = summary(yield* polls.run())
+      assert.strictEqual(service.requests[0]!.headers["accept-encoding"], "gzip")
+      return { events, error: polls.error }
+    },
+    Effect.provide(Egress.layer({ loopback: true, allow: [] })),
+  )
 
-  it.effect.each(PACKERS)("is unpacked, up to 4 MiB: %s", ([encoding, pack]) =>
+  it.effect.each(["gzip", "X-Gzip"])("is unpacked, up to 4 MiB: %s", (encoding) =>
     Effect.gen(function* () {
-      const ofSize = (bytes: number) => read(encoding, pack(Buffer.from('[{"id":1}]'.padEnd(bytes))))
+      const ofSize = (bytes: number) => read(encoding, gzipSync(PAGE.padEnd(bytes)))
       assert.deepStrictEqual(yield* ofSize(4 * 2 ** 20), { events: ["new 1"], error: null })
-      assert.include((yield* ofSize(4 * 2 ** 20 + 1)).error, "larger than 4 MiB when unpacked")
+      const { error } = yield* ofSize(4 * 2 ** 20 + 1)
+      assert.include(error, "larger than 4194304 bytes when unpacked; ask for smaller pages, or raise max_bytes")
+    }),
+  )
+
+  it.effect.each([
+    ["deflate", deflateSync(PAGE), "is compressed with deflate, although only gzip was asked for"],
+    ["br", brotliCompressSync(PAGE), "is compressed with br, although only gzip was asked for"],
+    ["zstd", zstdCompressSync(PAGE), "is compressed with zstd, although only gzip was asked for"],
+    [null, gzipSync(PAGE), 'is in gzip, but lacks the header "Content-Encoding: gzip"'],
+    ["gzip", gzipSync(PAGE).subarray(0, -4), "the gzip of the response is damaged"],
+    ["gzip", gzipSync("<html>"), "is not JSON; check url"],
+  ] as const)("that cannot be read is refused with the cause: %s", ([encoding, body, cause]) =>
+    Effect.map(read(encoding, body), ({ events, error }) => {
+      assert.isEmpty(events)
+      assert.include(error, cause)
     }),
   )
 
   it.effect.each(["gzip", "deflate", "br", "UTF-8"])("that only claims to be %s is read as it is", (encoding) =>
-    Effect.map(read(encoding, Buffer.from('[{"id":1}]')), ({ events }) => assert.deepStrictEqual(events, ["new 1"])),
-  )
-
-  it.effect("that is cut off is refused", () =>
-    Effect.map(read("gzip", gzipSync('[{"id":1}]').subarray(0, -4)), ({ error }) => assert.include(error, "damaged")),
+    Effect.map(read(encoding, PAGE), ({ events }) => assert.deepStrictEqual(events, ["new 1"])),
   )
 })

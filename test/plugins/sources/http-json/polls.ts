@@ -16,7 +16,7 @@ import type { Selector } from "../../../../plugins/sources/http-json/selector.ts
 export interface Reply {
   readonly status?: number
   readonly headers?: Readonly<Record<string, string>>
-  /** A string or a buffer is sent as it is. */
+  /** A string is sent as it is. */
   readonly body?: unknown
 }
 
@@ -27,14 +27,20 @@ export const egressOf = (reply: (request: HttpRequest) => Reply) =>
     request: (request) =>
       Effect.sync(() => {
         const { status = 200, headers = {}, body = "" } = reply(request)
-        if (Buffer.isBuffer(body)) return { status, headers, body }
         return { status, headers, body: Buffer.from(typeof body === "string" ? body : JSON.stringify(body)) }
       }),
     openSocket: () => Effect.die("no socket is expected"),
   })
 
-/** Runs the source under the test clock against a scripted service, and stores its batches as the runtime would. */
-export const makePolls = Effect.fnUntraced(function* (config: object, fields: Selector["fields"]) {
+/**
+ * Runs the source under the test clock, and stores its batches as the runtime would. Its service is scripted, unless a
+ * real `egress` is given.
+ */
+export const makePolls = Effect.fnUntraced(function* (
+  config: object,
+  fields: Selector["fields"],
+  egress?: Egress["Service"],
+) {
   const clock = yield* Clock.Clock
   const state = {
     fields,
@@ -49,13 +55,13 @@ export const makePolls = Effect.fnUntraced(function* (config: object, fields: Se
     /** The monitor's warnings, by subject. */
     warnings: new Map<string, string>(),
   }
-  const egress = egressOf((request) => {
+  const scripted = egressOf((request) => {
     state.requests.push({ ...request, time: clock.currentTimeMillisUnsafe() })
     return state.reply(request)
   })
   const source = yield* plugin
     .make(Schema.decodeUnknownSync(plugin.config)({ url: "http://127.0.0.1/list", ...config }))
-    .pipe(Effect.provideService(Egress, egress), Effect.provideService(Secrets, secrets))
+    .pipe(Effect.provideService(Egress, egress ?? scripted), Effect.provideService(Secrets, secrets))
 
   const store = ({ events, records = [], forget = [], upTo }: SourceBatch) => {
     const render = eventRenderer({ ...(plugin.describe(state) as SelectorDescription), address: plugin.address })
