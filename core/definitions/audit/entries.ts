@@ -1,4 +1,5 @@
 import { Clock, Effect, Struct } from "effect"
+import { keyOfPageCursor, pageCursor } from "../../base/page-cursor.ts"
 import { backgroundJob } from "../../plugin/background-job.ts"
 import { InvalidPosition, Refused } from "../error.ts"
 import type { Json, JsonObject } from "../../model/fields.ts"
@@ -52,10 +53,10 @@ const STEP = 100
 /** A page ends once its rows are this large. */
 const MAX_PAGE_BYTES = 8_000_000
 
-const cursorOf = (seq: number): string => Buffer.from(`audit:${seq}`).toString("base64url")
+const cursorOf = (seq: number): string => pageCursor("audit", String(seq))
 
 const seqOf = (cursor: string): Effect.Effect<number, InvalidPosition> => {
-  const seq = Number(Buffer.from(cursor, "base64url").toString().slice("audit:".length))
+  const seq = Number(keyOfPageCursor("audit", cursor))
   const reason = "this is not a cursor of the audit log: pass the cursor of an entry, or null to begin with the newest"
   return Number.isSafeInteger(seq) && cursorOf(seq) === cursor ? Effect.succeed(seq) : new InvalidPosition({ reason })
 }

@@ -1,4 +1,5 @@
 import { Effect, Option, Schema } from "effect"
+import { fromBase64Url, toBase64Url } from "../../base/base64url.ts"
 import { InvalidPosition } from "../../definitions/error.ts"
 import type { MatchView } from "../../definitions/views.ts"
 import { jsonSize } from "../../model/json-size.ts"
@@ -11,10 +12,10 @@ const parsePlace = Schema.decodeUnknownOption(
   Schema.fromJsonString(Schema.Tuple([Schema.String, Schema.Int, Schema.Int, Schema.Int, Schema.String])),
 )
 
-const cursorOf = (place: AlertPlace): string => Buffer.from(JSON.stringify(place)).toString("base64url")
+const cursorOf = (place: AlertPlace): string => toBase64Url(JSON.stringify(place))
 
 const placeOf = (cursor: string): Effect.Effect<AlertPlace, InvalidPosition> =>
-  Option.match(parsePlace(Buffer.from(cursor, "base64url").toString()), {
+  Option.match(parsePlace(fromBase64Url(cursor)), {
     onSome: Effect.succeed,
     onNone: () =>
       Effect.fail(

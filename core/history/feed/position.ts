@@ -20,6 +20,7 @@
  * like positions. staleness.ts decides whether the feed still has all the items after a valid position.
  */
 import { Struct } from "effect"
+import { fromBase64Url, toBase64Url } from "../../base/base64url.ts"
 import type { FeedEnd } from "../../storage/feed-item.ts"
 import { InvalidPosition } from "../../definitions/error.ts"
 import { isMark } from "./across-restore.ts"
@@ -91,7 +92,7 @@ export const encodePosition = (
   const boundPart = bound === undefined ? null : Object.fromEntries(bound)
   if (namesItem) parts.push(boundPart, item)
   else if (boundPart !== null) parts.push(boundPart)
-  return Buffer.from(JSON.stringify(parts)).toString("base64url")
+  return toBase64Url(JSON.stringify(parts))
 }
 
 /** The position before the first item that was ever stored. Unlike `OLDEST`, it is stale once an item has been trimmed. */
@@ -168,8 +169,10 @@ const scopeName = (network: string | null): string => (network === null ? "all n
 
 /** The parts of a token of any version, or null if the text is no token. */
 const parseParts = (text: string): ReadonlyArray<unknown> | null => {
+  const json = fromBase64Url(text)
+  if (json === null) return null
   try {
-    const parts: unknown = JSON.parse(Buffer.from(text, "base64url").toString("utf8"))
+    const parts: unknown = JSON.parse(json)
     return Array.isArray(parts) && Number.isSafeInteger(parts[0]) ? parts : null
   } catch {
     return null

@@ -11,6 +11,7 @@
  * never rounded.
  */
 import { keccak_256 } from "@noble/hashes/sha3.js"
+import { Result } from "effect"
 import { counted } from "../../base/format.ts"
 import { integerOfDouble, integerOfText, isWithinBounds } from "./exact-integers.ts"
 import { type Code, type Compiler, constant, type Expression, impossible, type Int, type Scope } from "./expression.ts"
@@ -125,18 +126,21 @@ const NUMBERS = [INTEGERS, DOUBLES].flatMap((numbers): ReadonlyArray<Overload> =
 const HASH: CelType = { kind: "bytes", width: { bits: 256 } }
 
 /** The original Keccak. Node has only SHA3-256, which pads differently. */
-const keccakOf = (parameter: Kind, bytesOf: (text: string) => Buffer): Overload => ({
+const keccakOf = (parameter: Kind, bytesOf: (text: string) => Uint8Array): Overload => ({
   ...functionOf("keccak256", parameter, HASH, (text: string) => {
     return `0x${Buffer.from(keccak_256(bytesOf(text))).toString("hex")}`
   }),
   steps: (text: string) => stepsOfHash(bytesOf(text).length),
 })
 
+const bytesOfHex = (hex: string): Uint8Array => {
+  const bytes = Result.try(() => Uint8Array.fromHex(hex.slice(2)))
+  if (hex.startsWith("0x") && Result.isSuccess(bytes)) return bytes.success
+  throw new PredicateFailure("keccak256(): the bytes are not 0x and an even number of hex digits")
+}
+
 /** The overloads of `keccak256`. That for bytes comes first, because bytes are also accepted as a string. */
-const HASHES = [
-  keccakOf("bytes", (hex) => Buffer.from(hex.slice(2), "hex")),
-  keccakOf("string", (text) => Buffer.from(text)),
-]
+const HASHES = [keccakOf("bytes", bytesOfHex), keccakOf("string", (text) => Buffer.from(text))]
 
 const OVERLOADS: ReadonlyArray<Overload> = [
   functionOf("size", "string", INT, sizeOfText),

@@ -1,5 +1,6 @@
 /* Replays and discards the dead letters of all networks, by asking the owner of each in turn. */
 import { Effect, Option, Result, Schema } from "effect"
+import { fromBase64Url, toBase64Url } from "../../base/base64url.ts"
 import { Conflict, type InvalidPosition, type NotFound } from "../../definitions/error.ts"
 import type { BulkOutcome } from "../../history/replays/replay-all.ts"
 import { type LetterSelection, namesNothing } from "../../history/replays/selection.ts"
@@ -63,10 +64,9 @@ const Progress = Schema.fromJsonString(
 
 /** Decodes the cursor of a replay across networks. Any other cursor comes from `list`, and holds for all networks. */
 const progressOf = (after: string | null): typeof Progress.Type =>
-  Option.getOrElse(Schema.decodeOption(Progress)(Buffer.from(after ?? "", "base64url").toString()), () => [after, []])
+  Option.getOrElse(Schema.decodeUnknownOption(Progress)(fromBase64Url(after ?? "")), () => [after, []])
 
-const cursorOf = (progress: typeof Progress.Type): string =>
-  Buffer.from(Schema.encodeSync(Progress)(progress)).toString("base64url")
+const cursorOf = (progress: typeof Progress.Type): string => toBase64Url(Schema.encodeSync(Progress)(progress))
 
 export const acrossNetworks = (
   networksOf: (

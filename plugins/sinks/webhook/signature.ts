@@ -1,8 +1,8 @@
 import { createHmac } from "node:crypto"
+import { Result } from "effect"
 import { CONTEXT_HEADER, CONTEXT_SIGNATURE_HEADER, signedContext } from "../../../client/webhook/context.ts"
 
 const PREFIX = "whsec_"
-const BASE64 = /^(?:[A-Za-z0-9+/]{4})*(?:[A-Za-z0-9+/]{2}(?:==)?|[A-Za-z0-9+/]{3}=?)?$/
 
 /**
  * Decodes a Standard Webhooks secret (base64, with an optional `whsec_` prefix); null if it is invalid. Like `receive`,
@@ -11,8 +11,7 @@ const BASE64 = /^(?:[A-Za-z0-9+/]{4})*(?:[A-Za-z0-9+/]{2}(?:==)?|[A-Za-z0-9+/]{3
 export const signingKey = (written: string): Uint8Array | null => {
   const secret = written.replaceAll(/\s/g, "")
   const encoded = secret.startsWith(PREFIX) ? secret.slice(PREFIX.length) : secret
-  const key = BASE64.test(encoded) ? Buffer.from(encoded, "base64") : Buffer.alloc(0)
-  return key.length === 0 ? null : key
+  return encoded === "" ? null : Result.getOrNull(Result.try(() => Uint8Array.fromBase64(encoded)))
 }
 
 const signatures = (keys: ReadonlyArray<Uint8Array>, text: string, body: Uint8Array | string = ""): string =>

@@ -58,6 +58,13 @@ const COINBASE_INPUTS = Buffer.concat([Buffer.of(1), Buffer.alloc(HASH_BYTES), B
 
 const malformed = (what: string) => new MalformedAnswer(what)
 
+/** `Buffer` stops at the first character that is no digit. `Uint8Array.fromHex` takes several times as long for a block. */
+const bytesOf = (hex: string): Buffer => {
+  const bytes = Buffer.from(hex, "hex")
+  if (bytes.length * 2 !== hex.length) throw malformed("it is not hex text")
+  return bytes
+}
+
 const doubleHash = (bytes: Uint8Array): Buffer => hash("sha256", hash("sha256", bytes, "buffer"), "buffer")
 
 /** A hash as nodes and explorers show it. */
@@ -175,8 +182,7 @@ const merkleRoot = (ids: ReadonlyArray<Buffer>): Buffer => {
 export const parseBlock = ({ extension }: Chain, hex: unknown, blockHash: string): RawBlock => {
   if (typeof hex !== "string") throw malformed("it is not hex text")
   if (hex.length > 2 * MAX_BLOCK_BYTES) throw malformed(`it has more than ${MAX_BLOCK_BYTES} bytes`)
-  const bytes = Buffer.from(hex, "hex")
-  if (bytes.length * 2 !== hex.length) throw malformed("it is not hex text")
+  const bytes = bytesOf(hex)
   const reader = new Reader(bytes)
   const header = bytes.subarray(reader.skip(HEADER_BYTES), reader.at)
   if (hashText(doubleHash(header)) !== blockHash) throw malformed("its header has another hash")
@@ -202,7 +208,7 @@ export const parseBlock = ({ extension }: Chain, hex: unknown, blockHash: string
 
 /** Parses a transaction. Throws `MalformedAnswer` unless the text is the transaction with this txid. */
 export const parseTransaction = (hex: string, txid: string): Transaction => {
-  const transaction = readTransaction(new Reader(Buffer.from(hex, "hex")), WITNESS_FLAG | MWEB_FLAG)
+  const transaction = readTransaction(new Reader(bytesOf(hex)), WITNESS_FLAG | MWEB_FLAG)
   if (hashText(transaction.id) !== txid) throw malformed("it has another txid")
   return transaction
 }

@@ -109,7 +109,7 @@ export const makeEventReader = ({ id: monitor, selector }: Interest<Selector>, m
   }
 
   const storedSample = ({ text, cursor }: Entry, current: ReturnType<typeof read>) => {
-    const stored = parseJson(Buffer.from(text, "base64").toString())
+    const stored = parseJson(Buffer.from(Uint8Array.fromBase64(text)).toString())
     const fields = selected.map(({ name, tag, type }, i) => {
       const value = convertField(valueAt(stored, tag), type, atName) ?? null
       const isSame = valueAt(stored, EXACT) === undefined && formatJson(value) === current[i]!.roundedText

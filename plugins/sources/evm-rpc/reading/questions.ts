@@ -13,10 +13,10 @@ import { type StateRequest, stateRequest } from "../selectors/reads/request.ts"
 import { exactFit, outputDecoder, slotDecoder } from "../selectors/reads/values.ts"
 import type { Getter } from "../standards/standard.ts"
 import { nameParameters } from "../wire/abi.ts"
-import { canDelegate, holdsHash, outlineOf } from "../wire/code.ts"
+import { canDelegate, holdsHash, outlineOf, parseCode } from "../wire/code.ts"
 import type { Header } from "../wire/header.ts"
 import { type Log, readLogs } from "../wire/logs.ts"
-import { areDigits, MalformedAnswer, show, ZERO_ADDRESS } from "../wire/values.ts"
+import { MalformedAnswer, show, ZERO_ADDRESS } from "../wire/values.ts"
 import { ControlTimer } from "./control-timer.ts"
 import { searchRecent } from "./logs/search-back.ts"
 import { nodesToTry, retryTransient, withRetries } from "./retry.ts"
@@ -90,8 +90,8 @@ const ALL_LOGS_MS = { usual: 5_000, patient: 40_000 }
 const RECENT_RANGES = 3
 
 const readCode = (answer: unknown): Buffer => {
-  if (typeof answer === "string" && answer.startsWith("0x") && areDigits(answer, 2))
-    return Buffer.from(answer.slice(2), "hex")
+  const code = parseCode(answer)
+  if (code !== null) return code
   throw new MalformedAnswer(`a contract's code should be hex data, but is ${show(answer)}`)
 }
 

@@ -1,3 +1,5 @@
+import { Result } from "effect"
+
 const EQ = 0x14
 const XOR = 0x18
 const PUSH1 = 0x60
@@ -81,6 +83,13 @@ export const addressesIn = (code: Buffer): ReadonlyArray<string> =>
     .filter((bytes) => bytes.length === 20 && new Set(bytes).size > 8)
     .map((bytes) => `0x${bytes.toString("hex")}`)
 
+/** The bytes of an answer to `eth_getCode`. Null unless it is hex data, or `0x0`, which some nodes send for no code. */
+export const parseCode = (answer: unknown): Buffer | null => {
+  if (typeof answer !== "string" || !answer.startsWith("0x")) return null
+  const digits = answer === "0x0" ? "" : answer.slice(2)
+  return Result.getOrNull(Result.try(() => Buffer.from(Uint8Array.fromHex(digits).buffer)))
+}
+
 /** The contract to which an account with this code delegates under EIP-7702. */
 export const delegateIn = (hex: string): string | null => (/^0xef0100.{40}$/i.test(hex) ? `0x${hex.slice(8)}` : null)
 
@@ -93,7 +102,8 @@ export const holdsHash = (code: Buffer, hash: string): boolean =>
  * constants. None is known to be lacking if the code delegates, as a proxy does, or does not look compiled.
  */
 export const lackingHashes = (hex: string, hashes: ReadonlySet<string>): Set<string> => {
-  const code = Buffer.from(hex.slice(2), "hex")
+  const code = parseCode(hex)
+  if (code === null) return new Set()
   const { delegates, comparesSelectors, hasHashes, logs } = scan(withoutMetadata(code))
   if (delegates || !comparesSelectors) return new Set()
   // Code that logs, but has no constant that could be a topic, gets its topics at run time.

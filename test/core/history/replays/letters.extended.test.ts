@@ -177,6 +177,11 @@ describe("a bulk replay", () => {
       for (const sink of [a, b]) {
         sink.answer(({ id }) => (id === poison ? new Permanent({ reason: "no" }) : Effect.void))
       }
+      const ofAllNetworks = Buffer.from(JSON.stringify([null, []])).toString("base64url")
+      assert.strictEqual(
+        (yield* Effect.flip(deadLetters.replayAll({}, 2, `${ofAllNetworks}!`)))._tag,
+        "InvalidPosition",
+      )
       let delivered = 0
       let calls = 0
       let after: string | null = null

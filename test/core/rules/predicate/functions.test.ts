@@ -48,6 +48,15 @@ describe("keccak256", () => {
     `keccak256(args.data) == '${keccak256("0xa9059cbb00")}'`,
   ])("%s", (source) => assert.isTrue(holds(source)))
 
+  it.for(["0xa9059cbb0", "0xa9059cbbzz", "a9059cbb"])(
+    "fails on the bytes %s, instead of hashing a part of them",
+    (data) =>
+      assert.include(
+        failureOf("keccak256(args.data) == keccak256(name)", eventWith({ data })),
+        "keccak256(): the bytes",
+      ),
+  )
+
   it("refuses other types, warns of hex that is hashed as text, and bounds its work", () => {
     assert.include(problemsOf("keccak256(args.from) == args.data").join(), "keccak256(string)")
     const predicate = compilePredicate("keccak256('0xab') == args.data", shape)

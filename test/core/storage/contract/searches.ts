@@ -289,7 +289,8 @@ export const searches = (test: Test): void => {
       assert.deepStrictEqual(yield* keysOf({ network: "other" }), [])
       assert.deepStrictEqual(yield* keysOf({ network: "other", monitor: "low" }), [])
       assert.deepInclude((yield* findMatch("alert-c"))!.match, { monitor: "high", cursor: at(4), event: { key: "c" } })
-      assert.strictEqual((yield* Effect.flip(alertsPage({ after: "nonsense" })))._tag, "InvalidPosition")
+      for (const after of ["nonsense", `${(yield* alertsPage({ first: 1 })).endCursor}!`])
+        assert.strictEqual((yield* Effect.flip(alertsPage({ after })))._tag, "InvalidPosition")
     }))
 
   test("a critical alert is found behind warnings whose events or keys have a severity of their own", () =>

@@ -2,7 +2,7 @@ import { assert, describe, it } from "vitest"
 import { MalformedAnswer } from "../../../../plugins/shared/json-rpc/index.ts"
 import { addressFormatOf, addressOfScript } from "../../../../plugins/sources/bitcoin-rpc/address.ts"
 import { type ChainName, CHAINS } from "../../../../plugins/sources/bitcoin-rpc/chains.ts"
-import { hashText, outputsOf, parseBlock } from "../../../../plugins/sources/bitcoin-rpc/raw-block.ts"
+import { hashText, outputsOf, parseBlock, parseTransaction } from "../../../../plugins/sources/bitcoin-rpc/raw-block.ts"
 import { type MadeBlock, makeBlock, makeTransaction, SCRIPTS } from "../../../support/bitcoin-blocks.ts"
 import { choices } from "../../../support/seed.ts"
 
@@ -34,6 +34,12 @@ const read = (name: ChainName, hex: unknown, hash: string) => {
   }
 }
 
+it.each(["zz", "0", " 00"])("a raw transaction that is followed by %j is refused", (rest) => {
+  const hex = legacy.bytes.toString("hex")
+  assert.strictEqual(hashText(parseTransaction(hex, legacy.txid).id), legacy.txid)
+  assert.throws(() => parseTransaction(hex + rest, legacy.txid), MalformedAnswer, /not hex/)
+})
+
 describe("a raw block", () => {
   it.each(BLOCKS)("of %s gives every transaction, with exact amounts", (name, { hex, hash }, last) => {
     assert.deepInclude(read(name, hex, hash), {
@@ -57,6 +63,7 @@ describe("a raw block", () => {
       [hex.slice(0, -2), /ends too early/],
       [`${hex}00`, /after its end/],
       [`${hex}zz`, /not hex/],
+      [hex.replace("a", "š"), /not hex/],
       [{ tx: [] }, /not hex/],
     ] as const)
       assert.throws(() => read("bitcoin", changed, hash), MalformedAnswer, reason)

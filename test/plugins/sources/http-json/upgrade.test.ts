@@ -81,8 +81,8 @@ it.effect("a sample that was remembered with rounded numbers equals the same ans
   }),
 )
 
-it.effect.each(["damaged", "000000damaged"])(
-  "a sample that is remembered as %j is replaced by a new baseline",
+it.effect.each(["damaged", "000000damaged", `${Object.values(STORED.sample)[0]}!`])(
+  "a damaged sample (%#) is replaced by a new baseline",
   (value) =>
     Effect.gen(function* () {
       const { poll, records } = yield* upgraded({}, { [Object.keys(STORED.sample)[0]!]: value })
