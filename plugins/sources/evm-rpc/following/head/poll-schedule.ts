@@ -2,10 +2,10 @@ import type { Header } from "../../wire/header.ts"
 import { regularIntervals } from "./regular-blocks.ts"
 
 /** The shortest average time between polls, unless `poll_interval_ms` is shorter still: under two requests a second. */
-const SPACING_MS = 600
+export const SPACING_MS = 600
 
 /** A `poll_interval_ms` up to this is shortened on fast chains. A longer one was chosen to save requests, and is kept. */
-const DEFAULT_POLL_MS = 1000
+export const DEFAULT_POLL_MS = 1000
 
 /** Announcements that trigger a poll immediately before the spacing applies. */
 const BURST = 6
