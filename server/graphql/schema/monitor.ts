@@ -107,7 +107,7 @@ MonitorType.implement({
       args: {
         silences: t.arg.boolean({ required: false, defaultValue: true, description: "False leaves out its silences." }),
       },
-      resolve: ({ warning, warningWithoutSilences = warning }, { silences }) =>
+      resolve: ({ warning, warningWithoutSilences }, { silences }) =>
         silences === false ? warningWithoutSilences : warning,
       description:
         "A probable mistake, such as an address without code, a predicate that may not do what was meant, or that it " +

@@ -94,7 +94,7 @@ NetworkType.implement({
     lagSeconds: t.float({
       nullable: true,
       description: "The chain's time by which the checkpoint trails the chain. Null while that is unknown.",
-      resolve: (network) => network.lagSeconds ?? null,
+      resolve: (network) => network.lagSeconds,
     }),
     isChain: t.boolean({
       description: "Whether its positions are the blocks of a chain. It is true until it has a monitor.",
@@ -102,7 +102,7 @@ NetworkType.implement({
     }),
     isLate: t.boolean({
       description: "Whether events are not seen in time, although there may be no `error`. `faults` says why.",
-      resolve: (network) => network.isLate ?? false,
+      resolve: (network) => network.isLate,
     }),
     inFlightEvents: t.exposeInt("inFlightEvents", { description: "Events that were read and are not finished." }),
     monitors: t.field({

@@ -53,7 +53,7 @@ const RecheckReportType = builder.objectRef<RecheckReport>("RecheckReport").impl
     monitors: t.field({
       type: [RecheckedMonitorType],
       description: "From which block each enabled monitor was checked.",
-      resolve: ({ monitors = [] }) => [...monitors],
+      resolve: ({ monitors }) => [...monitors],
     }),
   }),
 })
