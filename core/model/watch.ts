@@ -78,7 +78,7 @@ export interface Derivation {
   readonly summary: string | null
   /** What messages call the addresses that its inspection found. */
   readonly names: Readonly<Record<string, string>>
-  /** The `vocabularies` of its last inspection, by canonical address. Release 0.5.0 did not store them. */
+  /** The `vocabularies` of its last inspection, by canonical address. Left out if there are none. */
   readonly vocabularies?: Readonly<Record<string, Json>>
   /** When the address was last inspected, in ms since 1970. */
   readonly inspectedAt: number | null

@@ -42,5 +42,5 @@ export const owedSince = (
   isUsual: boolean,
 ): number | undefined => {
   const wasWanted = previous?.added !== undefined && (previous.added.presets[preset] ?? isUsual)
-  return stateOf(previous).uncountedSince[preset] ?? (wasWanted ? headWhenAdded : undefined) ?? previous?.editedAfter
+  return stateOf(previous).heldBack.since[preset] ?? (wasWanted ? headWhenAdded : undefined) ?? previous?.editedAfter
 }

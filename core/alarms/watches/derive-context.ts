@@ -86,7 +86,7 @@ const findStandIns = (
   const ids = new Set([...versions.keys(), ...(previous?.monitors ?? [])])
   for (const id of ids) {
     const newestVersion = versions.get(id)?.[0]
-    const controller = newestVersion?.monitor.upkeep?.standsInFor ?? before.standIns?.[id]?.controller
+    const controller = newestVersion?.monitor.upkeep?.standsInFor ?? before.standIns[id]?.controller
     if (controller !== undefined) standIns[id] = draft.standIn(id, controller)
   }
   return standIns

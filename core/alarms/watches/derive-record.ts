@@ -20,7 +20,7 @@ import { profileOf } from "./profile.ts"
 import { refreshNotice, unwatchedNote } from "./refresh/notice.ts"
 import { RECHECK_MS } from "./refresh/pace.ts"
 import { faultOfSearch, searchAfter } from "./refresh/unfinished-search.ts"
-import type { State, UnfinishedSearch } from "./state.ts"
+import type { StoredState, UnfinishedSearch } from "./state.ts"
 import { packInspections } from "./stored-inspections.ts"
 
 /**
@@ -81,20 +81,16 @@ const nextState = Effect.fnUntraced(function* (
 ) {
   const { target, before, newest, standIns } = context
   const isFull = newest.unwatched === undefined ? before.isFull === true : hasUnwatched
-  const head = headWhenAddedOf(context)
   const unfinishedSearch = unfinishedSearchOf(context)
-  // An inspection that release 0.5.0 has stored gives no profile.
-  const hasProfile = context.isNewInspection || before.profile !== null
-  const state: State = {
+  const hasProfile = context.isNewInspection || !before.isProfileUnrecorded
+  const state: StoredState = {
     choices: target.revision,
     asked: Record.keys(target.choices).filter((preset) => target.choices[preset]),
     usual: context.usualPresets,
     labels: labelsInTitles(context),
     monitors: context.decided.entries,
-    ...(Record.size(standIns) > 0 && { standIns }),
-    ...(head < Infinity && { headWhenAdded: head }),
-    uncounted: [],
-    uncountedSince: {},
+    standIns,
+    headWhenAdded: headWhenAddedOf(context),
     widened: before.widened,
     leftOut: before.leftOut,
     findings: yield* packInspections(context.generator, inspectionsInUse(context)),
@@ -108,13 +104,16 @@ const nextState = Effect.fnUntraced(function* (
   return state
 })
 
-/** The newest primary when the address was added. Infinity if that is unknown. */
-const headWhenAddedOf = ({ before, headWhenAdded, decided }: DerivationContext): number => {
+/**
+ * The newest primary when the address was added. If that is unknown, the earliest primary at which it got a monitor, or
+ * was owed one, takes its place. Null if there is none.
+ */
+const headWhenAddedOf = ({ before, headWhenAdded, decided }: DerivationContext): number | null => {
   const head = before.headWhenAdded ?? headWhenAdded
   if (head !== undefined) return head
-  // Releases up to 0.7.0 did not keep the head, so the earliest primary that they stored for the address is used.
-  const addedAt = Object.values(decided.entries).map(({ added }) => added?.primary ?? Infinity)
-  return Math.min(...addedAt, ...Object.values(before.uncountedSince))
+  const addedAt = Object.values(decided.entries).flatMap(({ added }) => added?.primary ?? [])
+  const primaries = [...addedAt, ...Object.values(before.heldBack.since)]
+  return primaries.length === 0 ? null : Math.min(...primaries)
 }
 
 /** The search for the address's controllers, if the inspections have not finished it. */
@@ -126,7 +125,12 @@ const unfinishedSearchOf = (context: DerivationContext): UnfinishedSearch | unde
 }
 
 /** The names that watches give to the address and to those that its monitors watch. They reveal a later rename. */
-const labelsInTitles = ({ target, draft, generator: { plugin }, decided }: DerivationContext): State["labels"] => {
+const labelsInTitles = ({
+  target,
+  draft,
+  generator: { plugin },
+  decided,
+}: DerivationContext): StoredState["labels"] => {
   const addresses = [target.address]
   const watchedTexts = decided.listed.flatMap((id) => textsWatchedBy(plugin, draft.stored(id)!.selector))
   for (const text of watchedTexts) {
@@ -192,7 +196,7 @@ const isWallet = ({ newest, previous }: DerivationContext): boolean => {
   return newest.isWallet === true && (wasWallet || !wasInspectedBefore(previous))
 }
 
-const derivationOf = (context: DerivationContext, state: State): Derivation => {
+const derivationOf = (context: DerivationContext, state: StoredState): Derivation => {
   const { target, previous, generator, newest, inspected, refusals, now } = context
   const { listed, entries, replaced, notes } = context.decided
   const { unfinishedSearch } = state

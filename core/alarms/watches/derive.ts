@@ -97,7 +97,7 @@ const formerEntryOf = (context: DerivationContext, id: string): DerivedMonitor |
   const { monitors, standIns } = context.before
   const entry = monitors[id]
   // When no watch lists a controller any more, its stand-in must go back from that watch's values to the defaults.
-  const isHandedBack = standIns?.[id]?.status === "shared" && !isLeftToController(context, id)
+  const isHandedBack = standIns[id]?.status === "shared" && !isLeftToController(context, id)
   return entry && isHandedBack ? { ...entry, isStale: true } : entry
 }
 

@@ -83,7 +83,7 @@ export const makeDraft = Effect.fnUntraced(function* (network: string) {
         .ownersOf(id)
         .some(
           (owner) =>
-            stateOf(catalog.watches.derivations.get(addressKey(owner))).standIns?.[id]?.controller === controller,
+            stateOf(catalog.watches.derivations.get(addressKey(owner))).standIns[id]?.controller === controller,
         ),
     notices: [] as Array<Notice>,
     isAdoptable: (id: string) => existing.has(id) && isAdoptable(catalog, id),

@@ -2,7 +2,7 @@
  * Widens or drops the monitors of a watch that fire all the time, by the rule of `add`. A monitor's own matches only cause its
  * backtest. The evidence is the blocks from before its address was added, so an attack cannot silence what reports it.
  */
-import { Effect, Record, Result, Struct } from "effect"
+import { Effect, Result, Struct } from "effect"
 import type { Catalog } from "../../definitions/catalog/catalog.ts"
 import { agedAt, isCatchingUp } from "../../flow/pipeline/watch-start.ts"
 import type { Notice } from "../../model/notice.ts"
@@ -111,7 +111,7 @@ export const decide = (
 ) => {
   const monitors = { ...state.monitors }
   const widened = { ...state.widened }
-  const leftOut = Record.filter(state.leftOut, ({ isCounted }) => isCounted)
+  const leftOut = { ...state.leftOut }
   const sentences = new Set<string>()
   for (const [id, matches] of backtested?.firing ?? []) {
     const old = monitors[id]
@@ -119,7 +119,7 @@ export const decide = (
     const offer = backtested!.offers.find(({ preset }) => preset.name === old.preset)
     const { isNoise, isCounted, isBrief } = offer?.monitors.find(({ definition }) => definition.id === id) ?? {}
     if (isNoise) {
-      leftOut[id] = { reason: offer!.leftOut!, isCounted: true }
+      leftOut[id] = { reason: offer!.leftOut! }
       sentences.add(`${offer!.leftOut} To get it back, name the preset in the watch.`)
       continue
     }

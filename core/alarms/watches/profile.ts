@@ -1,4 +1,5 @@
 /* What people are shown of a watched address: who controls it, which code it runs, and what stays unseen. No node is asked. */
+import { oncePerObject } from "../../base/shared-values.ts"
 import type { Catalog } from "../../definitions/catalog/catalog.ts"
 import type { Derivation } from "../../model/watch.ts"
 import type { Inspection } from "../../plugin/contract/preset.ts"
@@ -34,19 +35,14 @@ export const profileOf = (inspection: Inspection): Profile => {
 const OF_EARLIER_RELEASE =
   "It was last inspected by an earlier release, which watched none of a contract's own settings and listed fewer blind spots. It is inspected again within a day."
 
-const earlierProfiles = new WeakMap<Derivation, Profile | null>()
-
-/** The profile of an address that release 0.5.0 inspected last. Null if that inspection cannot be read. */
-const earlierProfileOf = (derivation: Derivation): Profile | null => {
-  if (!earlierProfiles.has(derivation)) {
-    // The fingerprint does not matter here, because it is only about the facts that presets read.
-    const [, { inspections }] = unpack(stateOf(derivation).findings)
-    const [inspection] = inspections.values()
-    const blindSpots = [OF_EARLIER_RELEASE, ...(inspection?.blindSpots ?? [])]
-    earlierProfiles.set(derivation, inspection === undefined ? null : profileOf({ ...inspection, blindSpots }))
-  }
-  return earlierProfiles.get(derivation)!
-}
+/** Makes the profile that was not recorded from the newest stored inspection. Null if that cannot be read. */
+const profileFromFindings = oncePerObject((derivation: Derivation): Profile | null => {
+  // The fingerprint does not matter here, because it is only about the facts that presets read.
+  const [, { inspections }] = unpack(stateOf(derivation).findings)
+  const [inspection] = inspections.values()
+  if (inspection === undefined) return null
+  return profileOf({ ...inspection, blindSpots: [OF_EARLIER_RELEASE, ...(inspection.blindSpots ?? [])] })
+})
 
 /**
  * The profile of the address with an `addressKey`. The presets that its watch leaves out count as blind spots. Null if
@@ -56,8 +52,8 @@ export const profileView = ({ watches }: Catalog, key: string): ProfileView | nu
   const entry = watches.addresses.get(key)
   const derivation = watches.derivations.get(key)
   if (entry === undefined || derivation === undefined) return null
-  const { profile: stored, usual } = stateOf(derivation)
-  const profile = stored ?? earlierProfileOf(derivation)
+  const { profile: recorded, isProfileUnrecorded, usual } = stateOf(derivation)
+  const profile = isProfileUnrecorded ? profileFromFindings(derivation) : recorded
   if (profile === null) return null
   const choices = choicesOf(watches.all.get(entry.watch)!.definition, entry.written)
   const leftOut = usual.filter((preset) => choices[preset] === false)

@@ -23,9 +23,8 @@ export const isDerivationDue = Effect.fnUntraced(function* (
   target: WatchTarget,
   derivation: Derivation,
 ) {
-  const { choices, labels, monitors, uncounted, leftOut, standIns = {} } = stateOf(derivation)
-  // Releases up to 0.7.0 held monitors back until their backtest, or for lack of one.
-  if (uncounted.length > 0 || Object.values(leftOut).some(({ isCounted }) => !isCounted)) return true
+  const { choices, labels, monitors, heldBack, standIns } = stateOf(derivation)
+  if (heldBack.isAny) return true
   if (choices !== target.revision || derivation.editedAfter !== undefined) return true
   if (Object.entries(labels).some(([address, name]) => (target.labels[address] ?? null) !== name)) return true
   for (const [id, { controller, status }] of Object.entries(standIns))

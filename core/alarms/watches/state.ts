@@ -1,3 +1,5 @@
+import { Record } from "effect"
+import { oncePerObject } from "../../base/shared-values.ts"
 import type { Json } from "../../model/fields.ts"
 import type { Derivation } from "../../model/watch.ts"
 import type { Party, PresetValues, Upkeep } from "../../plugin/contract/preset.ts"
@@ -30,18 +32,22 @@ export type DerivedMonitor = {
   readonly backtestAfter?: number
 }
 
-/** What the last inspection of an address took into account: up to where its matches and values were read, and its ABI. */
-export type Marks = {
+/** Up to where the matches and values of an address's monitors were read. */
+export type ReadMarks = {
   /** The position in the network's feed up to which matches were read. */
   readonly position: number
   /**
    * The time of the last sample that was read. Unlike its primary, a time does not come again after a reorg.
    */
   readonly fellAt: number
-  /** The primary up to which the source was asked for arrivals. Release 0.5.0 did not store it. */
-  readonly arrivalsTo?: number
-  /** The position in the feed up to which the source was given the changes of control. Release 0.7.0 gave it none. */
-  readonly changesTo?: number
+}
+
+/** What the last inspection of an address took into account. */
+export type Marks = ReadMarks & {
+  /** The primary up to which the source was asked for arrivals. Null if it was never asked. */
+  readonly arrivalsTo: number | null
+  /** The position in the feed up to which the source was given the changes of control. */
+  readonly changesTo: number
   /** The revision of the `abi` that the watch gave for the address, if it gave one. */
   readonly abi?: string
   /** Those of its plugin's `presetKeys` that the network had at the inspection. */
@@ -52,8 +58,6 @@ export type Marks = {
 type LeftOut = {
   /** The reason, as a sentence. */
   readonly reason: string
-  /** Whether its past matches could be counted. Only releases up to 0.7.0 left a monitor out if not. */
-  readonly isCounted: boolean
 }
 
 /** A search for controllers that the last inspections could not finish. */
@@ -68,7 +72,7 @@ export type UnfinishedSearch = {
 export type Profile = {
   /** The chain of control, one step in each sentence. Null if the source does not look for controllers. */
   readonly control: ReadonlyArray<string> | null
-  /** Left out if the source gives none, and in what release 0.6.0 stored. */
+  /** Left out if the inspection gives none. */
   readonly parties?: ReadonlyArray<Party>
   readonly proxies: ReadonlyArray<{ readonly kind: string; readonly implementations: ReadonlyArray<string> }>
   /** What the address held at that time, in words. */
@@ -76,8 +80,8 @@ export type Profile = {
   readonly blindSpots: ReadonlyArray<string>
 }
 
-/** The `state` of a derivation. */
-export type State = {
+/** What a derivation stores as its `state`. */
+export type StoredState = {
   /** The revision of the choices that the address was derived with. */
   readonly choices: string
   /** The presets that those choices asked for. */
@@ -91,21 +95,17 @@ export type State = {
    * API, and is left alone.
    */
   readonly monitors: Readonly<Record<string, DerivedMonitor>>
-  /** The stand-ins that it generates, by id, even the withdrawn ones. Release 0.8.0 has none. */
-  readonly standIns?: Readonly<Record<string, StandIn>>
-  /** The newest primary when the address was added, if that is known. Backtests end there. */
-  readonly headWhenAdded?: number
-  /** The presets whose monitors a release up to 0.7.0 has held back for a backtest. The next derivation starts them. */
-  readonly uncounted: ReadonlyArray<string>
-  /** For each of those presets, the primary after which its monitors will judge. */
-  readonly uncountedSince: Readonly<Record<string, number>>
+  /** The stand-ins that it generates, by id, even the withdrawn ones. */
+  readonly standIns: Readonly<Record<string, StandIn>>
+  /** The newest primary when the address was added. Backtests end there. Null if it is unknown. */
+  readonly headWhenAdded: number | null
   /** By preset, the wider limits that were chosen against noise. */
   readonly widened: Readonly<Record<string, PresetValues>>
   /** By id, the monitors that would fire all the time. */
   readonly leftOut: Readonly<Record<string, LeftOut>>
   /** The stored inspections, as `packInspections` writes them. */
   readonly findings: string | null
-  /** Null until the address is inspected, and while its last inspection is one of release 0.5.0. */
+  /** Null until an inspection has recorded one. */
   readonly profile: Profile | null
   /** The `memory` of the last inspection, which the next one is given. */
   readonly memory: Json
@@ -117,14 +117,38 @@ export type State = {
   readonly isFull?: true
 }
 
-const NOTHING: State = {
+/** The monitors that an address should have, but that were held back for a backtest. The next derivation starts them. */
+type HeldBack = {
+  /** Whether there are any, be it whole presets or single monitors. */
+  readonly isAny: boolean
+  readonly presets: ReadonlyArray<string>
+  /** By preset, the primary after which its monitors must judge, if that is known. */
+  readonly since: Readonly<Record<string, number>>
+}
+
+/** The state of a derivation as it is read, whichever release has stored it. */
+export type State = StoredState & {
+  readonly heldBack: HeldBack
+  /** Whether the address was inspected, but no profile was recorded. It stays so until the next inspection. */
+  readonly isProfileUnrecorded: boolean
+}
+
+/** A `state` as any release may have stored it. */
+type StateOfAnyRelease = Partial<Omit<StoredState, "marks" | "leftOut">> & {
+  readonly marks?: (ReadMarks & Partial<Marks>) | null
+  readonly leftOut?: Readonly<Record<string, LeftOut & { readonly isCounted?: boolean }>>
+  readonly uncounted?: HeldBack["presets"]
+  readonly uncountedSince?: HeldBack["since"]
+}
+
+const UNINSPECTED: StoredState = {
   choices: "",
   asked: [],
   usual: [],
   labels: {},
   monitors: {},
-  uncounted: [],
-  uncountedSince: {},
+  standIns: {},
+  headWhenAdded: null,
   widened: {},
   leftOut: {},
   findings: null,
@@ -134,7 +158,37 @@ const NOTHING: State = {
   recheckAt: null,
 }
 
-export const stateOf = (derivation: Derivation | undefined): State => ({
-  ...NOTHING,
-  ...(derivation?.state as Partial<State> | null | undefined),
-})
+/**
+ * Converts a stored state to today's shape. The stored one stays as it is until the address is derived again.
+ *
+ * - 0.5.0 stored no `profile` and no `arrivalsTo`.
+ * - Releases up to 0.7.0 stored no `headWhenAdded` and no `changesTo`. They held presets back until their backtest
+ *   (`uncounted`), and left out a monitor whose past matches they could not count (`isCounted: false`).
+ * - Releases up to 0.13.0 left out `standIns` if there were none, and `headWhenAdded` if it was unknown.
+ */
+const readState = ({
+  marks = null,
+  leftOut = {},
+  uncounted = [],
+  uncountedSince = {},
+  ...stored
+}: StateOfAnyRelease): State => {
+  const state = { ...UNINSPECTED, ...stored }
+  const noisy = Record.filter(leftOut, ({ isCounted }) => isCounted !== false)
+  const hasUncountedMonitor = Record.size(noisy) < Record.size(leftOut)
+  return {
+    ...state,
+    marks: marks && { arrivalsTo: null, changesTo: 0, ...marks },
+    leftOut: Record.map(noisy, ({ reason }) => ({ reason })),
+    heldBack: { isAny: uncounted.length > 0 || hasUncountedMonitor, presets: uncounted, since: uncountedSince },
+    isProfileUnrecorded: state.findings !== null && state.profile === null,
+  }
+}
+
+const WITHOUT_DERIVATION = readState({})
+
+// The state of each address is asked for several times a second.
+const stateIn = oncePerObject(({ state }: Derivation) => readState((state ?? {}) as StateOfAnyRelease))
+
+export const stateOf = (derivation: Derivation | undefined): State =>
+  derivation === undefined ? WITHOUT_DERIVATION : stateIn(derivation)

@@ -8,9 +8,12 @@ import { leftAlone, leftAloneText } from "./adoption.ts"
 import { choicesOf } from "./choices.ts"
 import { type State, stateOf } from "./state.ts"
 
-const presetsOf = ({ monitors, uncounted, widened }: State) =>
+const presetsOf = ({ monitors, heldBack, widened }: State) =>
   Object.fromEntries(
-    [...Object.values(monitors).map(({ preset }) => preset), ...uncounted].map((name) => [name, widened[name] ?? {}]),
+    [...Object.values(monitors).map(({ preset }) => preset), ...heldBack.presets].map((name) => [
+      name,
+      widened[name] ?? {},
+    ]),
   )
 
 const heldUntilOf = ({ monitors }: State): number | null => {

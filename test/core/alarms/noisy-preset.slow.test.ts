@@ -1,7 +1,8 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Clock, Effect, Exit, Scope, Stream } from "effect"
 import { type Preset, SourcePlugin, SourceRefused } from "../../../core/plugin/index.ts"
-import { type State, stateOf } from "../../../core/alarms/watches/state.ts"
+import { stateOf, type StoredState } from "../../../core/alarms/watches/state.ts"
+import type { JsonObject } from "../../../core/model/fields.ts"
 import { evmAddress } from "../../../plugins/shared/evm-address.ts"
 import { databaseFile, networkNow, openStorage, resourcesOf, startRuntime } from "../../support/runtime.ts"
 import { scriptedSource } from "../../support/scripted-source.ts"
@@ -111,11 +112,11 @@ const start = Effect.fnUntraced(function* (past: ReadonlyArray<number>, keys: ob
     nextBacktestIs: (matches: number | undefined) =>
       until("it is backtested", derivation, (one) => stateOf(one).monitors[ID]!.backtestAfter === matches),
     /** Restarts the server. With `former`, it finds no monitor, and this state as release 0.7.0 stored it. */
-    restart: Effect.fnUntraced(function* (former?: Partial<State>) {
+    restart: Effect.fnUntraced(function* (former?: JsonObject) {
       yield* Scope.close(server.scope, Exit.void)
       if (former !== undefined) {
         const stored = yield* derivation
-        const { headWhenAdded: _, ...state } = { ...stateOf(stored), monitors: {}, ...former }
+        const { headWhenAdded: _, ...state } = { ...(stored.state as StoredState), monitors: {}, ...former }
         yield* storage.change({ deleteMonitors: [ID], putDerivations: [{ ...stored, monitors: [], since: {}, state }] })
       }
       server = yield* serve

@@ -22,7 +22,7 @@ import { Engine } from "../../../runtime/engine/engine.ts"
 import { IDLE_MONITOR } from "../../../storage/operations/monitor-activity.ts"
 import { Storage } from "../../../storage/storage.ts"
 import { unpack } from "../packing.ts"
-import { type Marks, stateOf } from "../state.ts"
+import { type ReadMarks, stateOf } from "../state.ts"
 import type { WatchTarget } from "../targets.ts"
 import type { MonitorGenerator } from "../monitor-generator.ts"
 import { addressesByWatch, namedBeside, selectorsBeside } from "../vouched.ts"
@@ -46,11 +46,11 @@ export type Due = "first" | "event" | "routine" | "look"
 
 /** What this process has seen of an address since its last stored inspection. */
 interface Followed {
-  readonly start: Marks
+  readonly start: ReadMarks
   readonly readers: Map<string, ReturnType<typeof makeTriggerReader>>
   readonly allowances: Allowances
   /** The place up to which triggers were read. */
-  marks: Marks
+  marks: ReadMarks
   /** The primary up to which the source was asked for arrivals, once that is known. */
   arrivalsTo: number | undefined
   triggers: ReadonlyArray<RefreshTrigger>
@@ -105,7 +105,7 @@ export const makeRefresher = Effect.fnUntraced(function* (network: string, targe
         marks: start,
         readers: new Map(),
         allowances: new Allowances(),
-        arrivalsTo: stored?.arrivalsTo,
+        arrivalsTo: stored?.arrivalsTo ?? undefined,
         triggers: [],
       })
     return all.get(key)!
@@ -262,7 +262,7 @@ export const makeRefresher = Effect.fnUntraced(function* (network: string, targe
       ...(target.abiRevision !== undefined && { abi: target.abiRevision }),
       ...(presetKeys !== undefined && { presetKeys }),
     }
-    const marks = { ...read, ...used, ...(primary < Infinity && { arrivalsTo: Math.min(primary, arrivalsTo) }) }
+    const marks = { ...read, ...used, arrivalsTo: primary < Infinity ? Math.min(primary, arrivalsTo) : null }
     const count = followed.retry?.count ?? 0
     const wait = found.hasUnreadClues === true ? CLUE_RETRIES_MS[count] : undefined
     followed.retry = wait === undefined ? undefined : { count: count + 1, at: (yield* Clock.currentTimeMillis) + wait }

@@ -10,7 +10,7 @@ import type { Plotted } from "../../../flow/pipeline/values/plotted.ts"
 import type { Clue, Upkeep } from "../../../plugin/contract/preset.ts"
 import type { MonitorActivity } from "../../../storage/operations/monitor-activity.ts"
 import { Storage } from "../../../storage/storage.ts"
-import type { Marks } from "../state.ts"
+import type { ReadMarks } from "../state.ts"
 import type { Counted } from "./pace.ts"
 
 /** A reason to inspect an address again, or to look at its transfers. */
@@ -94,7 +94,7 @@ const valueIn = (sample: Json, { paths }: Plotted): number =>
   Number(paths[0]!.reduce<unknown>((at, key) => (Predicate.hasProperty(at, key) ? at[key] : undefined), sample))
 
 /** Makes the reader of one monitor's triggers. It reads from the database only when the monitor's activity has changed. */
-export const makeTriggerReader = (network: string, start: Marks) => {
+export const makeTriggerReader = (network: string, start: ReadMarks) => {
   let { position, fellAt } = start
   let lastMatches: string | undefined
   let lastSample: { readonly events: number; readonly value: number } | undefined
