@@ -3,7 +3,7 @@
  * delegate that it approved. So every token pages, except one whose maker is its permanent delegate. That one only warns,
  * unless its mint is in the watch. A token that pages stays watched.
  */
-import { Effect, Option, Schema } from "effect"
+import { Effect, Option, Predicate, Schema } from "effect"
 import type {
   Arrival,
   Inspection,
@@ -23,15 +23,22 @@ const Memory = Schema.Struct({
   first: Schema.Array(Schema.String),
   /** The other mints that are watched. */
   later: Schema.Array(Schema.String),
-  /** Those of them that only warn. Release 0.7.0 stored neither this nor the next key. */
-  warning: Schema.optionalKey(Schema.Array(Schema.String)),
+  /** Those of them that only warn. */
+  warning: Schema.Array(Schema.String),
   /** Since when some of those are empty, in ms since 1970. */
-  emptyAt: Schema.optionalKey(Schema.Record(Schema.String, Schema.Finite)),
-  /** Whether the address can get further tokens. Release 0.5.0 did not store it. */
-  isWallet: Schema.optionalKey(Schema.Boolean),
+  emptyAt: Schema.Record(Schema.String, Schema.Finite),
+  /** Whether the address is known to be one that can get further tokens. */
+  isWallet: Schema.Boolean,
 })
 
-const readMemory = (stored: Json | undefined) => Option.getOrNull(Schema.decodeUnknownOption(Memory)(stored))
+/**
+ * Converts a stored memory to today's shape. Null if it is none, or cannot be read. 0.5.0 stored no `isWallet`, and
+ * releases up to 0.7.0 no `warning` or `emptyAt`.
+ */
+const readMemory = (stored: Json | undefined): typeof Memory.Type | null =>
+  Predicate.isObject(stored)
+    ? Option.getOrNull(Schema.decodeUnknownOption(Memory)({ warning: [], emptyAt: {}, isWallet: false, ...stored }))
+    : null
 
 /** Names a token in a sentence. */
 export const describeToken = ({ mint }: Pick<Token, "mint">): string => `the token ${mint}`
@@ -61,13 +68,13 @@ export const judgeHoldings = (
   const known = (before?.later ?? []).filter((mint) => !first.has(mint))
   const warns = (mint: string) => {
     const token = tokens.find((one) => one.mint === mint)
-    return token === undefined ? before?.warning?.includes(mint) : token.warnsOnly
+    return token === undefined ? before?.warning.includes(mint) : token.warnsOnly
   }
   const counted = known.filter((mint) => !chosen.includes(mint))
   const emptyPagers = new Set(counted.filter((mint) => !held.has(mint) && !warns(mint)).slice(0, MAX_EMPTY))
   const kept = counted
     .filter((mint) => !emptyPagers.has(mint))
-    .map((mint) => ({ mint, emptyAt: held.has(mint) || !warns(mint) ? undefined : (before?.emptyAt?.[mint] ?? now) }))
+    .map((mint) => ({ mint, emptyAt: held.has(mint) || !warns(mint) ? undefined : (before?.emptyAt[mint] ?? now) }))
   const lacksPlace = ({ mint }: Token) => !first.has(mint) && !known.includes(mint) && !chosen.includes(mint)
   const waiting = tokens.filter((token) => lacksPlace(token) && held.has(token.mint))
   const { admitted, displaced } = shareCapacity(kept, waiting, now)
