@@ -214,12 +214,34 @@ it.each(RELEASES)("every answer, note and record in the recording of %s is read"
   }
 })
 
+/** What a memory is read as where its release stored nothing. */
+const WHERE_ABSENT = {
+  coveredFrom: "undecided",
+  kinds: [],
+  surplus: [],
+  lowered: {},
+  hasSkippedTokens: false,
+  settings: { traffic: {}, administrators: [], members: [], restricted: [] },
+  controllerSettings: {},
+  undeployed: [],
+  access: {},
+  grants: {},
+}
+
 it.each(RELEASES.filter((release) => isSince(release, "0.5.0")))(
   "all that the inspections of %s remembered is read",
   (release) => {
     const dump = gunzipSync(readFileSync(recorded(release, "postgres.sql.gz"))).toString()
     const memories = textsIn(dump, "derivations").map(([, text]) => JSON.parse(text!).state.memory)
     assert.isNotEmpty(memories)
-    for (const memory of memories) assert.deepStrictEqual(readMemory(memory), memory)
+    for (const memory of memories)
+      assert.deepStrictEqual<unknown>(readMemory(memory), {
+        ...WHERE_ABSENT,
+        ...memory,
+        settings: { ...WHERE_ABSENT.settings, ...memory.settings },
+        tokens: memory.tokens.map((token: object) => ({ isUnverified: false, ...token })),
+        knowsKinds: isSince(release, "0.6.0"),
+        knowsUndeployed: isSince(release, "0.7.0"),
+      })
   },
 )

@@ -18,7 +18,7 @@ export interface OwnFacts extends Recognised, Powers, RoleHolders, Pick<Route, "
   /** The contracts whose code it needs, and that may be able to destroy themselves. */
   readonly fragile: ReadonlyArray<string>
   /** The possible libraries that were too many to check for that. */
-  readonly unreadLibraries?: ReadonlyArray<string>
+  readonly unreadLibraries: ReadonlyArray<string>
   /** Whether it can run other code whose address cannot be read. */
   readonly unexplained: boolean
   /** The events and functions of its ABI, as the user gave it and as the services know it; empty if none was found. */

@@ -41,7 +41,7 @@ const isLog = Schema.is(
 )
 
 /** Adds the grants among the events that monitors have reported. */
-export const withReported = (known: KnownGrants = {}, events: ReadonlyArray<JsonObject> = []): KnownGrants => {
+export const withReported = (known: KnownGrants, events: ReadonlyArray<JsonObject> = []): KnownGrants => {
   const all = { ...known }
   const logs = events.flatMap((event) => (isLog(event) ? [event] : [])).toReversed()
   for (const roles of ALL_ROLES) {

@@ -1,5 +1,5 @@
 import { Effect, Option, Record, Schema, Struct } from "effect"
-import type { Clue, Json, Refresh, SourceError } from "../../../../core/plugin/index.ts"
+import type { Clue, Refresh, SourceError } from "../../../../core/plugin/index.ts"
 import { headersOrNull } from "../reading/gaps.ts"
 import { unavailable } from "../rpc/errors.ts"
 import type { Nodes } from "../rpc/nodes.ts"
@@ -11,6 +11,7 @@ import { KnownGrants, mergeGrants, withReported } from "./grants.ts"
 import type { Lowered } from "./holdings/rule.ts"
 import type { Token } from "./holdings/tokens.ts"
 import type { KnownRoles } from "./roles.ts"
+import { NOTHING_REMEMBERED, type Remembered } from "./settings/settings.ts"
 
 /* What one inspection for a watch tells the next. */
 
@@ -19,34 +20,33 @@ const Addresses = Schema.Array(Schema.String)
 const RememberedSettings = Schema.Struct({
   traffic: Schema.Record(Schema.String, Schema.Finite),
   administrators: Addresses,
-  // Release 0.6.0 did not store these two.
-  members: Schema.optionalKey(Addresses),
-  restricted: Schema.optionalKey(Schema.Array(Schema.String)),
+  members: Addresses,
+  restricted: Schema.Array(Schema.String),
 })
 
 /** Leaves out of a contract's settings what each inspection reads anew. */
-const toRemembered = (settings: typeof RememberedSettings.Type) =>
+const toRemembered = (settings: Remembered): typeof RememberedSettings.Type =>
   Struct.pick(settings, ["traffic", "administrators", "members", "restricted"])
 
-const Memory = Schema.Struct({
+/** The `coveredFrom` of a watch whose past must be searched again. It stays so until that search has succeeded. */
+export const UNDECIDED = "undecided"
+
+/** What an inspection stores. */
+const StoredMemory = Schema.Struct({
   /** The heads of the inspections that a reorg could still undo, newest first. */
   heads: Schema.Array(Schema.Struct({ number: Schema.Finite, hash: Schema.String })),
   /** The last block whose transfers need no further search. */
   searchedTo: Schema.Finite,
-  /**
-   * The block after which the watch answers for losses. Release 0.5.0 stored neither this nor the next two keys.
-   */
-  coveredFrom: Schema.optionalKey(Schema.Finite),
+  /** The block after which the watch answers for losses. */
+  coveredFrom: Schema.Union([Schema.Finite, Schema.Literal(UNDECIDED)]),
   /** What the address was recognised as. */
-  kinds: Schema.optionalKey(Schema.Array(Schema.String)),
+  kinds: Schema.Array(Schema.String),
   /** The tokens for which there was no capacity. */
-  surplus: Schema.optionalKey(
-    Schema.Array(Schema.Struct({ address: Schema.String, symbol: Schema.NullOr(Schema.String) })),
-  ),
-  /** Why each token that waits for capacity to page may do so. Release 0.7.0 stored neither this nor the next key. */
-  lowered: Schema.optionalKey(Schema.Record(Schema.String, Schema.Literals(["used", "held"]))),
+  surplus: Schema.Array(Schema.Struct({ address: Schema.String, symbol: Schema.NullOr(Schema.String) })),
+  /** Why each token that waits for capacity to page may do so. */
+  lowered: Schema.Record(Schema.String, Schema.Literals(["used", "held"])),
   /** Whether an inspection has ever met more tokens than it could check or remember. */
-  hasSkippedTokens: Schema.optionalKey(Schema.Boolean),
+  hasSkippedTokens: Schema.Boolean,
   /** The watched tokens as they first described themselves, so that none can move its own limit of dust. */
   tokens: Schema.Array(
     Schema.Struct({
@@ -57,23 +57,21 @@ const Memory = Schema.Struct({
       foundAt: Schema.optionalKey(Schema.Finite),
       emptyAt: Schema.optionalKey(Schema.Finite),
       warnsOnly: Schema.Boolean,
-      isUnverified: Schema.optionalKey(Schema.Boolean),
+      isUnverified: Schema.Boolean,
     }),
   ),
-  /**
-   * What the contract's past has shown about its settings: see `SettingsPast`. Release 0.5.0 did not store it.
-   */
-  settings: Schema.optionalKey(RememberedSettings),
-  /** The same for its unfamiliar controllers, by address. Release 0.8.0 did not store it. */
-  controllerSettings: Schema.optionalKey(Schema.Record(Schema.String, RememberedSettings)),
-  /** The accounts that may become contracts. Release 0.6.0 did not store them. */
-  undeployed: Schema.optionalKey(Addresses),
-  /** The access controllers of the address and of its controllers, by address. Release 0.6.0 did not store them. */
-  access: Schema.optionalKey(Schema.Record(Schema.String, Access)),
+  /** What the contract's past has shown about its settings: see `Remembered`. */
+  settings: RememberedSettings,
+  /** The same for its unfamiliar controllers, by address. */
+  controllerSettings: Schema.Record(Schema.String, RememberedSettings),
+  /** The accounts that may become contracts. */
+  undeployed: Addresses,
+  /** The access controllers of the address and of its controllers, by address. */
+  access: Schema.Record(Schema.String, Access),
   /** The controllers of the first inspection. */
   named: Addresses,
-  /** The grants of roles. Release 0.7.0 did not store them. */
-  grants: Schema.optionalKey(KnownGrants),
+  /** The grants of roles. */
+  grants: KnownGrants,
   /** The address and its controllers, except those whose holders of roles were never listed. */
   withRoles: Addresses,
   /** Whether an inspection had all the answers of the ABI services. */
@@ -85,7 +83,52 @@ const Memory = Schema.Struct({
     Schema.Struct({ address: Schema.String, foundAt: Schema.Finite, goneAt: Schema.NullOr(Schema.Finite) }),
   ),
 })
-export type Memory = typeof Memory.Type
+type StoredMemory = typeof StoredMemory.Type
+
+/** A memory as it is read, whichever release has stored it. */
+export interface Memory extends StoredMemory {
+  /** False if `kinds` is empty only because they were not recorded. */
+  readonly knowsKinds: boolean
+  /** False if `undeployed` is empty only because no inspection has looked for such accounts. */
+  readonly knowsUndeployed: boolean
+}
+
+/** Checks the parts that `readMemory` looks into before it decodes the whole. */
+const isMemoryLike = Schema.is(
+  Schema.Struct({
+    tokens: Schema.Array(Schema.JsonObject),
+    settings: Schema.optionalKey(Schema.JsonObject),
+  }),
+)
+
+/**
+ * Converts a stored memory to today's shape. Null if it is none, or cannot be read.
+ *
+ * - 0.5.0 stored no `coveredFrom`, `kinds`, `surplus`, `settings` or `isUnverified`. It judged the past by other rules.
+ * - Releases up to 0.6.0 stored no `undeployed` or `access`, and of the settings no `members` or `restricted`.
+ * - Releases up to 0.7.0 stored no `lowered`, `hasSkippedTokens` or `grants`.
+ * - Releases up to 0.8.0 stored no `controllerSettings`.
+ * - Releases up to 0.13.0 left out `settings` if a contract had none.
+ */
+export const readMemory = (stored: unknown): Memory | null => {
+  if (!isMemoryLike(stored)) return null
+  const completed = {
+    coveredFrom: UNDECIDED,
+    kinds: [],
+    surplus: [],
+    undeployed: [],
+    access: {},
+    lowered: {},
+    hasSkippedTokens: false,
+    grants: {},
+    controllerSettings: {},
+    ...stored,
+    tokens: stored.tokens.map((token) => ({ isUnverified: false, ...token })),
+    settings: { ...NOTHING_REMEMBERED, ...stored.settings },
+  }
+  const memory = Option.getOrNull(Schema.decodeUnknownOption(StoredMemory)(completed))
+  return memory && { ...memory, knowsKinds: "kinds" in stored, knowsUndeployed: "undeployed" in stored }
+}
 
 export interface Earlier {
   readonly memory: Memory
@@ -100,8 +143,6 @@ const MAX_WITH_ROLES = 50
 const MAX_REVERTED = 2000
 const DEEPEST_FORK = 1024
 const KEEPS_CODE_MS = 7 * 86_400_000
-
-export const readMemory = (stored: Json): Memory | null => Option.getOrNull(Schema.decodeUnknownOption(Memory)(stored))
 
 /** Reads the memory of the last inspection, without what a reorg has undone. Gives null for a first inspection. */
 export const recall = Effect.fnUntraced(function* (
@@ -130,12 +171,13 @@ export const recall = Effect.fnUntraced(function* (
 })
 
 /**
- * Returns the block after which a watch answers for the losses of an address. For a memory of 0.5.0, that is the
- * end of its last search, so that nothing earlier is reported.
+ * Returns the block after which a watch answers for the losses of an address. While that is undecided, it is the
+ * end of the last search, so that nothing earlier is reported.
  */
 export const coverageStart = (memory: Memory | undefined, since: number | undefined, head: Header): number => {
   const searchedTo = memory !== undefined && memory.searchedTo >= 0 ? memory.searchedTo : undefined
-  return Math.min(memory?.coveredFrom ?? searchedTo ?? since ?? Infinity, head.number)
+  const decided = memory?.coveredFrom === UNDECIDED ? undefined : memory?.coveredFrom
+  return Math.min(decided ?? searchedTo ?? since ?? Infinity, head.number)
 }
 
 /** What one inspection found out about an address, from which its `Memory` is made. */
@@ -145,11 +187,11 @@ interface InspectionFacts {
   readonly control: Control
   readonly undeployed: ReadonlyArray<string>
   readonly access: Memory["access"]
-  readonly settings?: Memory["settings"]
-  readonly controllerSettings: NonNullable<Memory["controllerSettings"]>
+  readonly settings: Remembered | undefined
+  readonly controllerSettings: Readonly<Record<string, Remembered>>
   readonly holdings: {
     readonly tokens: ReadonlyArray<Token>
-    readonly surplus?: NonNullable<Memory["surplus"]>
+    readonly surplus?: Memory["surplus"]
     readonly lowered?: ReadonlyArray<Lowered>
     readonly hasSkippedTokens?: boolean
     readonly isUnsearched?: boolean
@@ -167,10 +209,9 @@ export const remember = (
   found: InspectionFacts,
   { number, hash }: Header,
   now: number,
-): Memory => {
+): StoredMemory => {
   const { own, holdings } = found
   const { controllers } = found.control
-  const settings = found.settings ?? before?.settings
   const needed = neededCodeOf(own)
   const former = (before?.code ?? [])
     .filter(({ address }) => !needed.includes(address))
@@ -182,10 +223,7 @@ export const remember = (
   return {
     heads: [{ number, hash }, ...(before?.heads ?? [])].slice(0, KEPT_HEADS),
     searchedTo: holdings.isUnsearched ? (before?.searchedTo ?? -1) : number,
-    // A watch that release 0.5.0 stored searches its past until that has succeeded once.
-    ...((before === undefined || before.coveredFrom !== undefined || !holdings.isUnsearched) && {
-      coveredFrom: found.coveredFrom,
-    }),
+    coveredFrom: before?.coveredFrom === UNDECIDED && holdings.isUnsearched ? UNDECIDED : found.coveredFrom,
     kinds: own.facts.kinds,
     surplus: holdings.surplus ?? [],
     lowered: Object.fromEntries((holdings.lowered ?? []).map(({ address, claim }) => [address, claim])),
@@ -201,7 +239,7 @@ export const remember = (
       isUnverified: token.isUnverified === true,
     })),
     undeployed: found.undeployed,
-    ...(settings && { settings: toRemembered(settings) }),
+    settings: toRemembered(found.settings ?? before?.settings ?? NOTHING_REMEMBERED),
     controllerSettings: {
       ...(isPartial(before, found) && before?.controllerSettings),
       ...Record.map(found.controllerSettings, toRemembered),

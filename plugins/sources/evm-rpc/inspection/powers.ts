@@ -40,9 +40,8 @@ export interface Powers {
   readonly signers: ReadonlyArray<string>
   /**
    * The names of the values that it tells as a Safe does, although it is none, such as a Zodiac modifier's `modules`.
-   * Inspections up to 0.6.0 lack this, so the monitor of those values begins with all its reads at the next one.
    */
-  readonly safeLikeValues?: ReadonlyArray<string>
+  readonly safeLikeValues: ReadonlyArray<string>
 }
 
 /** Returns those who can cancel a call that waits at a contract, as far as its standard says who they are. */

@@ -47,7 +47,7 @@ export interface Member {
   readonly isFollowed: boolean
 }
 
-/** Who holds a contract's roles. Inspections up to 0.7.0 have only `hidesRoles`, so presets must not read the rest. */
+/** Who holds a contract's roles. */
 export interface RoleHolders {
   readonly members: ReadonlyArray<Member>
   /** Whether some holders of its followed roles may not have been found. */
@@ -60,7 +60,7 @@ export interface RoleHolders {
 /** What a watch knew of roles before an inspection. */
 export interface KnownRoles {
   readonly grants: KnownGrants
-  /** Earlier controllers. Release 0.7.0 stored them without their roles, so each is checked for every followed role. */
+  /** Earlier controllers. Their grants may not be known, so each is checked for every followed role. */
   readonly controllers: ReadonlyArray<string>
 }
 

@@ -23,7 +23,7 @@ export const findUndeployed = (nodes: Nodes, contracts: ReadonlyArray<Contract>,
   Effect.filter(
     contracts.filter(isAccount).map(({ address }) => address),
     (address) =>
-      memory?.undeployed?.includes(address)
+      memory?.undeployed.includes(address)
         ? Effect.succeed(true)
         : Effect.map(hasSent(nodes, address), (sent) => !sent),
   )
@@ -43,8 +43,8 @@ export const findDeployment = Effect.fnUntraced(function* (
   // Unlike `recall`, this keeps the head of an old inspection.
   const memory = readMemory(refresh.memory)
   if (memory === null) return undefined
-  // Release 0.6.0 stored no list.
-  const undeployed = memory.undeployed ?? (memory.kinds?.includes("account") ? [contracts[0]!.address] : [])
+  const ownAccount = memory.kinds.includes("account") ? [contracts[0]!.address] : []
+  const undeployed = memory.knowsUndeployed ? memory.undeployed : ownAccount
   const requests = contracts
     .filter((contract) => undeployed.includes(contract.address) && !isAccount(contract))
     .map(({ address }) => stateRequest("code", address.toLowerCase(), ""))

@@ -11,6 +11,7 @@ import { priceMoved, supplyChanged } from "./moves.ts"
 import { feedStale, sharePriceFell, sharePriceRose } from "./prices.ts"
 import { settingChanged } from "./settings/setting-changed.ts"
 import { safeQueued } from "./safe-queued.ts"
+import { readingStoredFacts } from "./stored-facts.ts"
 import { largeMint, largeTransfer } from "./tokens.ts"
 import { balanceBelow, deposits } from "./wallets.ts"
 
@@ -40,4 +41,4 @@ export const PRESETS = [
   controlChanged,
   settingChanged,
   safeQueued,
-]
+].map(readingStoredFacts)

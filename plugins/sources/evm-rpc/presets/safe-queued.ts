@@ -26,7 +26,7 @@ export const safeQueued: Preset<Facts> = {
   misfit: (subject) => {
     if (!is(subject, "safe") && controllingSafes(subject).length === 0)
       return `${subject.address} was not recognised as a Safe, and no Safe controls it`
-    return subject.facts.readsSafeQueues === true ? null : "its network has no safe_service"
+    return subject.facts.readsSafeQueues ? null : "its network has no safe_service"
   },
   generate: (subject, _values, inspected) => {
     const trusted = [...new Set(itemsOf(inspected, "trusted").map(({ address }) => address))]

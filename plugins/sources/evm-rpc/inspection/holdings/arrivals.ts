@@ -19,7 +19,7 @@ export const hasAcquired = Effect.fn("evm-rpc.hasAcquired")(function* (
   { memory: stored, clues }: Refresh,
 ): Effect.fn.Return<boolean, SourceError> {
   const memory = readMemory(stored)
-  if (memory?.kinds === undefined) return true
+  if (memory === null || !memory.knowsKinds) return true
   const { number } = yield* Effect.catchTag(nodes.use(fetchLatestHeader), "RpcFailure", unavailable)
   const extent = { first: memory.searchedTo + 1, maxRanges: 1 }
   const history = yield* readHistory(nodes, { address, kinds: memory.kinds }, number, extent, clues)

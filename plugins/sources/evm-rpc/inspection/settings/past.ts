@@ -17,8 +17,6 @@ export interface SettingsPast {
   readonly administrators: ReadonlyArray<string>
 }
 
-export const NO_PAST: SettingsPast = { traffic: {}, administrators: [] }
-
 const KEEPS_TRAFFIC_MS = 7 * 86_400_000
 const MAX_ADMINISTRATORS = 6
 

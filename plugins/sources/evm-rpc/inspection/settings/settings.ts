@@ -8,28 +8,32 @@ import type { Contract } from "../contract.ts"
 import { MAX_MEMBERS, membersOf } from "../powers.ts"
 import { isSet, type Reader, view } from "../../reading/questions.ts"
 import { changingFunctionsOf, makeTrials, SUCCESS } from "../trials.ts"
-import { NO_PAST, readSettingsPast, type SettingsPast } from "./past.ts"
+import { readSettingsPast, type SettingsPast } from "./past.ts"
 import { haveSameSubject, isImpersonal, likenessOf, mentions, namesPower } from "./rule.ts"
 
-/** What a watch remembers of a contract's settings. Release 0.6.0 stored only the past. */
+/** What a watch remembers of a contract's settings. */
 export interface Remembered extends SettingsPast {
   /** The holders of its roles and of those of its direct controllers, in lower case. */
-  readonly members?: ReadonlyArray<string>
+  readonly members: ReadonlyArray<string>
   /** The names of the doubtful events whose function refuses a stranger, so that whoever causes them is empowered. */
-  readonly restricted?: ReadonlyArray<string>
+  readonly restricted: ReadonlyArray<string>
 }
+
+export const NOTHING_REMEMBERED: Remembered = { traffic: {}, administrators: [], members: [], restricted: [] }
 
 export interface Settings extends Remembered {
   /** Whether `members` may lack some. */
-  readonly hidesMembers?: boolean
+  readonly hidesMembers: boolean
+  /** False if the inspection never looked for `members`. No contract then counts as empowered either. */
+  readonly knowsEmpowered: boolean
   /** The names of the address getters that answer, and whose values are not fixed by the code. */
   readonly getters: ReadonlyArray<string>
   /** The names of the address getters that were too many to read. */
-  readonly unreadGetters?: ReadonlyArray<string>
+  readonly unreadGetters: ReadonlyArray<string>
   /** The addresses that getters such as `curator()` return, in lower case. */
   readonly officers: ReadonlyArray<string>
-  /** The contracts that such getters return, even fixed ones, and that are no controllers. Inspections of 0.6.0 lack this. */
-  readonly unwatchedOfficers?: ReadonlyArray<string>
+  /** The contracts that such getters return, even fixed ones, and that are no controllers. */
+  readonly unwatchedOfficers: ReadonlyArray<string>
 }
 
 /** The most address getters of one contract that are read. */
@@ -88,7 +92,7 @@ const isFixed = ({ facts: { abi, codes, proxies, powers } }: Contract, name: str
 const MAX_TRIED = 12
 
 /** Finds the restricted events. One whose function could not be tried stays what it was. */
-const findRestricted = Effect.fnUntraced(function* (nodes: Nodes, own: Contract, before: ReadonlyArray<string> = []) {
+const findRestricted = Effect.fnUntraced(function* (nodes: Nodes, own: Contract, before: ReadonlyArray<string>) {
   const { outcomeOf } = makeTrials(nodes, MAX_TRIED)
   // A function without arguments, such as `rebase()`, may refuse everybody until it is due.
   const functions = changingFunctionsOf(own).filter(({ item }) => item.inputs.length > 0)
@@ -127,7 +131,7 @@ export const findSettings = Effect.fnUntraced(function* (
   own: Contract,
   controllers: ReadonlyArray<Contract>,
   head: number,
-  before: Remembered = NO_PAST,
+  before: Remembered = NOTHING_REMEMBERED,
 ): Effect.fn.Return<Settings, SourceError> {
   const names = gettersOf(own)
     .filter(({ type }) => type === "address")
@@ -145,7 +149,7 @@ export const findSettings = Effect.fnUntraced(function* (
   )
   const lists = [own, ...granting].map(({ facts }) => membersOf(facts))
   const isComplete = lists.every((list) => list.isComplete)
-  const all = new Set([...lists.flatMap((list) => list.members), ...(isComplete ? [] : (before.members ?? []))])
+  const all = new Set([...lists.flatMap((list) => list.members), ...(isComplete ? [] : before.members)])
   const members = [...all].slice(0, MAX_MEMBERS)
   const restricted = yield* findRestricted(nodes, own, before.restricted)
   const powerful = powerfulOf(own, controllers).union(new Set([...officers, ...members]))
@@ -153,7 +157,17 @@ export const findSettings = Effect.fnUntraced(function* (
   const hidesMembers = !isComplete || all.size > MAX_MEMBERS
   const unwatchedOfficers = yield* findUnwatchedOfficers(reader, values, [own, ...controllers])
   const getters = changeable.map(([name]) => name)
-  return { ...past, getters, unreadGetters, officers, unwatchedOfficers, members, hidesMembers, restricted }
+  return {
+    ...past,
+    getters,
+    unreadGetters,
+    officers,
+    unwatchedOfficers,
+    members,
+    hidesMembers,
+    knowsEmpowered: true,
+    restricted,
+  }
 })
 
 const HIDDEN_MEMBERS =

@@ -152,7 +152,7 @@ export const codeChanged = preset({
   reveals: "control",
   misfit: () => null,
   generate: (subject) => {
-    if (subject.facts.undeployed?.includes(subject.address)) return [delegationOrDeploymentOf(subject)]
+    if (subject.facts.undeployed.includes(subject.address)) return [delegationOrDeploymentOf(subject)]
     return [is(subject, "account") ? delegationOf(subject) : codeOf(subject)]
   },
 })

@@ -76,7 +76,7 @@ const namedRolesOf = (subject: Contract): ReadonlyArray<string> => {
 }
 
 const safeLikeValuesOf = (subject: Contract): Record<string, Guarded> =>
-  Struct.pick(declaredFor("safe-changed", subject, ["safe"]).values, subject.facts.safeLikeValues ?? [])
+  Struct.pick(declaredFor("safe-changed", subject, ["safe"]).values, subject.facts.safeLikeValues)
 
 export const roleChanged = preset({
   name: "role-changed",
@@ -89,7 +89,7 @@ export const roleChanged = preset({
       hasChanges(subject, "role-changed") ||
         declares(subject, NEW_ROLE) ||
         namedRolesOf(subject).length > 0 ||
-        (subject.facts.safeLikeValues ?? []).length > 0,
+        subject.facts.safeLikeValues.length > 0,
       subject,
       "having roles",
     ),

@@ -9,7 +9,7 @@ import { getter, slotOf, watch } from "./watch.ts"
 const UNPACKED = 26
 
 const generate = (subject: Inspected) =>
-  (subject.facts.pointers ?? []).flatMap(({ contract, slot, start, getter: name }) => {
+  subject.facts.pointers.flatMap(({ contract, slot, start, getter: name }) => {
     const { address, facts } = subject
     if (contract !== address.toLowerCase()) return []
     const forms = declaredEvents(facts).flatMap(({ item }) => (name && isSetterOf(name, item) ? formOf(item) : []))

@@ -209,7 +209,6 @@ export const settingChanged = preset({
     const { address, facts } = subject
     if (facts.abi.length === 0) return `no ABI was found for ${address}, so its settings are not known`
     const isAsked = values["also"] !== undefined || values["page"] !== undefined
-    // The inspections that release 0.5.0 stored lack these facts, and their addresses wait for the next one.
     const fits =
       mayHaveSettings(subject) && facts.settings !== undefined && generate(subject, new Values({})).length > 0
     return fits || isAsked ? null : `the ABI of ${address} shows no setting that other presets do not report`
