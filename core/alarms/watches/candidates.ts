@@ -16,7 +16,7 @@ import { type Choices, choicesOf } from "./choices.ts"
 /* Chooses the presets of a watched address, as `add --yes` does. */
 
 /** The wider limits that were chosen against noise, by preset. */
-export type Widened = Readonly<Record<string, PresetValues>>
+type Widened = Readonly<Record<string, PresetValues>>
 
 /** The values that a preset gets: the user's, or else those that were widened against noise. */
 export const valuesFor = (preset: string, choices: Choices, widened: Widened): PresetValues =>

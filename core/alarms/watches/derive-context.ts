@@ -118,7 +118,7 @@ export const beginDerivation = Effect.fnUntraced(function* (
     isRenamed: Object.entries(before.labels).some(([address, name]) => (target.labels[address] ?? null) !== name),
     versions,
     generatingPresets: new Set(allVersions.map(({ candidate }) => candidate.preset.name)),
-    usualPresets: generated.usual,
+    usualPresets: generated.usualPresets,
     refusals: generated.refusals,
     decided: nothingDecided(draft, previous),
     standIns: findStandIns(draft, versions, previous, before),

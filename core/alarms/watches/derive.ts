@@ -85,7 +85,7 @@ export const deriveAddress = Effect.fnUntraced(function* (
   for (const [id, versionsOfId] of versions) {
     if (formerIds.has(id) || isWithdrawn(context, id)) continue
     const newestVersion = versionsOfId[0]!
-    if (newestVersion.from === inspectedAt) yield* add(context, id, newestVersion)
+    if (newestVersion.inspectionTime === inspectedAt) yield* add(context, id, newestVersion)
   }
 
   noteMissingAddresses(context)
@@ -113,7 +113,7 @@ const refresh = Effect.fnUntraced(function* (
     return yield* keep(context, id, stored, entry)
 
   const versions = context.versions.get(id) ?? []
-  const newVersion = versions.find(({ from }) => from === inspectedAt)
+  const newVersion = versions.find(({ inspectionTime }) => inspectionTime === inspectedAt)
   if (newVersion !== undefined && needsMoreAddresses(stored, entry, newVersion, versions)) {
     const staleEntry: DerivedMonitor = { ...Struct.omit(entry, ["goneAt"]), from: inspectedAt, isStale: true }
     return yield* keep(context, id, stored, staleEntry)
@@ -373,10 +373,10 @@ const noteLeftOut = ({ before, decided }: DerivationContext, id: string): void =
 const addedBy = ({ isNewInspection, newest: { primary } }: DerivationContext): Pick<DerivedMonitor, "added"> =>
   isNewInspection && primary !== undefined ? { added: { primary } } : {}
 
-const entryOf = ({ monitor: { definition, upkeep = {} }, candidate, from }: Version): DerivedMonitor => ({
+const entryOf = ({ monitor: { definition, upkeep = {} }, candidate, inspectionTime }: Version): DerivedMonitor => ({
   preset: candidate.preset.name,
   values: candidate.values,
-  from,
+  from: inspectionTime,
   title: definition.title,
   ...(upkeep.reveals && { reveals: upkeep.reveals }),
   ...(upkeep.covers && { covers: upkeep.covers }),

@@ -16,5 +16,5 @@ export const versionToFollow = (
   versions: ReadonlyArray<Version>,
 ): Version | undefined =>
   versions.find(({ monitor }) => !derived?.isStale && matchesAlike(stored, monitor.definition)) ??
-  versions.find(({ from }) => from === derived?.from) ??
+  versions.find(({ inspectionTime }) => inspectionTime === derived?.from) ??
   versions[0]

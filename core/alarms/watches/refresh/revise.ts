@@ -39,7 +39,7 @@ export const revise = (
       isOfControl(made) || fresh.monitor.upkeep?.reveals === "plan"
         ? !matchesAlike(stored, fresh.monitor.definition) && (!isPartial || isImprovedBy(stored, fresh))
         : made.warnsOnly === true && fresh.monitor.upkeep?.warnsOnly !== true
-    return { ...Struct.omit(made, ["goneAt"]), ...(isReplaced && { from: fresh.from, isStale: true }) }
+    return { ...Struct.omit(made, ["goneAt"]), ...(isReplaced && { from: fresh.inspectionTime, isStale: true }) }
   }
   // A holding has `goneAt` if an open alert has kept it from being retired.
   if (!isOfControl(made) && (made.goneAt !== undefined || made.covers?.some((one) => displaced.includes(one))))
