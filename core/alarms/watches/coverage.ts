@@ -35,7 +35,7 @@ export const headAtTime = Effect.fnUntraced(function* ({ head, blockAt }: Source
  * @param headWhenAdded the newest primary when the address was added, if this is its first derivation
  * @param isUsual whether the address gets the preset without a choice
  */
-export const owedSince = (
+export const coveredSince = (
   previous: Derivation | undefined,
   headWhenAdded: number | undefined,
   preset: string,

@@ -34,7 +34,7 @@ import type { Storage } from "../../storage/storage.ts"
 import { matchesAlike } from "../presets/offers/existing.ts"
 import { mayBeNoise } from "../presets/offers/offers.ts"
 import { valuesFor } from "./candidates.ts"
-import { owedSince } from "./coverage.ts"
+import { coveredSince } from "./coverage.ts"
 import { beginDerivation, type DerivationContext, type DerivationInputs } from "./derive-context.ts"
 import { finishDerivation } from "./derive-record.ts"
 import type { Draft } from "./draft.ts"
@@ -284,7 +284,7 @@ const create = Effect.fnUntraced(function* (context: DerivationContext, id: stri
 const startOf = (context: DerivationContext, { candidate, monitor }: Version): number | undefined => {
   const { previous, headWhenAdded, usualPresets, before, newest } = context
   const preset = candidate.preset.name
-  const askedAt = owedSince(previous, headWhenAdded, preset, usualPresets.includes(preset))
+  const askedAt = coveredSince(previous, headWhenAdded, preset, usualPresets.includes(preset))
   if (askedAt !== undefined) return askedAt
   if (!context.isNewInspection) return undefined
 

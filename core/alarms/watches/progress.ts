@@ -33,8 +33,7 @@ export class NetworkProgress {
   readonly values = new Map<string, Inspection>()
 
   of({ key, revision }: WatchTarget, now: number): AddressProgress {
-    if (!this.addresses.has(key)) this.addresses.set(key, { since: now })
-    const pending = this.addresses.get(key)!
+    const pending = this.addresses.getOrInsertComputed(key, () => ({ since: now }))
     if (pending.lacks?.revision !== revision) pending.lacks = undefined
     return pending
   }

@@ -74,8 +74,8 @@ export const isDerivationDue = Effect.fnUntraced(function* (
   target: WatchTarget,
   derivation: Derivation,
 ) {
-  const owesMonitors = stateOf(derivation).heldBack.isAny
-  if (owesMonitors || hasNewChoices(target, derivation) || hasNewNames(target, derivation)) return true
+  const hasHeldBackMonitors = stateOf(derivation).heldBack.isAny
+  if (hasHeldBackMonitors || hasNewChoices(target, derivation) || hasNewNames(target, derivation)) return true
   if (hasOutdatedStandIn(catalog, derivation)) return true
   if (hasFreedMonitor(catalog, derivation) || isAdoptionDue(catalog, derivation)) return true
   return yield* hasMonitorToWrite(catalog, derivation)

@@ -100,7 +100,7 @@ export class WatchTable {
     for (const derivation of derivations) {
       const key = addressKey(derivation)
       this.#derivations.set(key, derivation)
-      for (const id of derivation.monitors) this.#owners.set(id, (this.#owners.get(id) ?? new Set<string>()).add(key))
+      for (const id of derivation.monitors) this.#owners.getOrInsertComputed(id, () => new Set()).add(key)
     }
   }
 }

@@ -99,16 +99,14 @@ export const makeRefresher = Effect.fnUntraced(function* (network: string, targe
   const follow = (key: string, end: number): Followed => {
     const stored = stateOf(catalog.watches.derivations.get(key)).marks
     const start = { position: Math.min(stored?.position ?? end, end), fellAt: stored?.fellAt ?? 0 }
-    if (!all.has(key))
-      all.set(key, {
-        start,
-        marks: start,
-        readers: new Map(),
-        allowances: new Allowances(),
-        arrivalsTo: stored?.arrivalsTo ?? undefined,
-        triggers: [],
-      })
-    return all.get(key)!
+    return all.getOrInsertComputed(key, () => ({
+      start,
+      marks: start,
+      readers: new Map(),
+      allowances: new Allowances(),
+      arrivalsTo: stored?.arrivalsTo ?? undefined,
+      triggers: [],
+    }))
   }
 
   /** Reads the retractions between two positions of the feed, by monitor. An inspection may have relied on what a retracted match showed. */
@@ -131,8 +129,7 @@ export const makeRefresher = Effect.fnUntraced(function* (network: string, targe
       const followed = follow(key, end)
       const { readers, marks } = followed
       for (const monitor of monitors) {
-        if (!readers.has(monitor.id)) readers.set(monitor.id, makeTriggerReader(network, followed.start))
-        const reader = readers.get(monitor.id)!
+        const reader = readers.getOrInsertComputed(monitor.id, () => makeTriggerReader(network, followed.start))
         const activity = activities.get(monitor.id) ?? IDLE_MONITOR
         const found = [
           ...(yield* reader.ofMatches(monitor, activity, end)),

@@ -13,7 +13,7 @@ const FAULT_AFTER = 3
  * For how many tries, which take about eight hours, the monitors of a controller that is found late begin where the first
  * try would have begun them. After that they look back only to the last try, and not over months of a broken node.
  */
-const OWED_TRIES = 10
+const MAX_TRIES_FROM_START = 10
 
 /**
  * Returns the state of the search after a new inspection; undefined if that has finished it.
@@ -28,7 +28,7 @@ export const searchAfter = (
   const tries = (before?.tries ?? 0) + 1
   return reason === undefined
     ? undefined
-    : { reason, tries, since: before && tries <= OWED_TRIES ? before.since : since }
+    : { reason, tries, since: before && tries <= MAX_TRIES_FROM_START ? before.since : since }
 }
 
 /** Returns the wait in ms before a search is continued: 30 s after its first try, and 60 s after its second. */
