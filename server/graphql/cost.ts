@@ -14,8 +14,9 @@ import {
   isListType,
   isObjectType,
   OperationTypeNode,
+  type ValidatedExecutionArgs,
 } from "graphql"
-import { collectFields, collectSubfields, type ExecutionContext, getFieldDef } from "./internals.ts"
+import { rootSelectionOf, type Selection, subselectionOf } from "./internals.ts"
 import { mergeDefinition } from "../../core/definitions/for-server.ts"
 import { MAX_PAGE_SIZE } from "../../core/history/feed/for-server.ts"
 import { jsonSize } from "../../core/model/for-server.ts"
@@ -49,7 +50,6 @@ const PAGES_IN_MEMORY = new Set(["MonitorConnection", "ContractConnection"])
 
 type Field = GraphQLField<unknown, unknown>
 type Arguments = Readonly<Record<string, unknown>>
-type Selection = ReadonlyMap<string, ReadonlyArray<FieldNode>>
 
 /** The fields that hold the items of a page. Its size is an argument of the field that contains them. */
 const PAGE_ITEMS = new Set(["edges", "nodes", "groups"])
@@ -89,8 +89,8 @@ const predictedResult = async (
  * Throws TOO_COMPLEX if an operation's result would be too large, before anything is executed. It follows the selection
  * through the real resources and the schema, and stops at the limit, so it takes less time than any admitted operation.
  */
-export const checkCost = async (execution: ExecutionContext): Promise<void> => {
-  const { schema, fragments, variableValues, operation } = execution
+export const checkCost = async (execution: ValidatedExecutionArgs): Promise<void> => {
+  const { schema, variableValues, operation } = execution
   const context = execution.contextValue as GraphqlContext
   const root = schema.getRootType(operation.operation)!
   const budget = new Budget()
@@ -114,7 +114,7 @@ export const checkCost = async (execution: ExecutionContext): Promise<void> => {
     sources: ReadonlyArray<unknown>,
     outer: Arguments,
   ) => {
-    const field: Field = getFieldDef(schema, parentType, nodes[0]!)!
+    const field: Field = schema.getField(parentType, nodes[0]!.name.value)!
     const type = getNamedType(field.type)
     const isLeaf = isLeafType(type)
     const isList = isListType(getNullableType(field.type))
@@ -146,7 +146,7 @@ export const checkCost = async (execution: ExecutionContext): Promise<void> => {
     }
     if (objects.length === 0) return
     for (const one of isAbstractType(type) ? schema.getPossibleTypes(type) : [type].filter(isObjectType)) {
-      await addSelection(one, collectSubfields(schema, fragments, variableValues, one, nodes), objects, args)
+      await addSelection(one, subselectionOf(execution, one, nodes), objects, args)
     }
   }
 
@@ -171,7 +171,7 @@ export const checkCost = async (execution: ExecutionContext): Promise<void> => {
     }
   }
 
-  await addSelection(root, collectFields(schema, fragments, variableValues, root, operation.selectionSet), [null], {})
+  await addSelection(root, rootSelectionOf(execution, root), [null], {})
   context.estimatedBytes = MAX_RESULT_BYTES - budget.left
   if (operation.operation === OperationTypeNode.MUTATION) context.views.forget()
 }

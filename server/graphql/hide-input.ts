@@ -12,12 +12,19 @@ const VALUE = String.raw`(?!(?:-?[\d.]{1,12}|true|false|null)\.?$).*?`
  */
 const QUOTING = [
   String.raw`^(Syntax Error: .*?\b(?:Name|Int|Float|String|BlockString) )".*"(\.)$`,
+  String.raw`^(Syntax Error: Invalid number, .*? did you mean )".*"(\?)$`,
   // A password of digits is easily written without its quotes.
   String.raw`^(String cannot represent [\w -]*value: ).*?(\. Write it in quotes\.|)$`,
   String.raw`^((?:\w+|Enum "\w+") cannot represent [\w -]*value: )${VALUE}(\. Did you mean the enum value [\w", ]+\?(?: Write it without quotes\.)?|\. Write it in quotes\.|)$`,
-  String.raw`^(Expected value of type "[^"]+", found |Argument "\w+" has invalid value |BigInt: .*? and got )${VALUE}(\.?)$`,
+  String.raw`^(BigInt: .*? and got )${VALUE}(\.?)$`,
   String.raw`^(Value )".*"( does not exist in "\w+" enum\..*)$`,
 ].map((source) => new RegExp(source, "s"))
+
+/**
+ * The errors that end by quoting what was given for an input object, which is all of it if a key is missing or unknown.
+ * The group is the text before that clause, which says enough.
+ */
+const ENDS_WITH_FOUND = /^(Expected value of type .*?)(?:[,;] found| Found): .*$/s
 
 /** The error for an enum's value in quotes. Its suggestion is what the user wrote, and the mask hides the mistake. */
 const QUOTED_ENUM = /^Enum "\w+" cannot represent non-enum value: ".*\?$/s
@@ -32,6 +39,8 @@ const BROKEN_NUMBER = /^Syntax Error: Invalid number, .*"\.$/
 const STRAY_NAME = /^Syntax Error: Unexpected Name "/
 
 const hideIn = (message: string): string => {
+  const [, complaint] = ENDS_WITH_FOUND.exec(message) ?? []
+  if (complaint !== undefined) return complaint.endsWith("?") ? complaint : `${complaint}.`
   const hidden = QUOTING.reduce((text, pattern) => text.replace(pattern, `$1${MASK}$2`), message)
   if (UNQUOTED_TEXT.test(message)) return `${hidden}. Write it in quotes.`
   if (BROKEN_NUMBER.test(message)) return `${hidden} Write text such as an address or an ID in quotes.`

@@ -1,6 +1,6 @@
 /*
- * Finds the lines and columns of errors. graphql-js searches the whole operation for those of each error, so a long
- * operation with many errors would take seconds. The lexer has counted them already.
+ * Finds the lines and columns of errors. graphql-js would keep all tokens of an operation for that, even its comments,
+ * which can take 40 times the size of its text for as long as a subscription is open.
  */
 import { mapAsyncIterator } from "@whatwg-node/promise-helpers"
 import {
@@ -13,23 +13,30 @@ import {
 } from "graphql"
 import { isAsyncIterable, type Plugin } from "graphql-yoga"
 
-const locationsByNode = new WeakMap<ASTNode, SourceLocation>()
+/** A node holds its location itself, because graphql-js reports a wrong list or object on a copy of its node. */
+const LOCATION = Symbol("location")
+
+type LocatedNode = ASTNode & { [LOCATION]?: SourceLocation }
+
+/** Where a node begins. Each node has an object of its own, which only its copies share. */
+export const locationOf = (node: LocatedNode): SourceLocation | undefined => node[LOCATION]
 
 /** Takes the locations out of a newly parsed document, so that its errors have none until `withLocations`. */
 export const setLocationsAside = (document: DocumentNode): DocumentNode =>
   visit(document, {
-    enter: (node) => {
+    enter: (node: LocatedNode) => {
       if (node.loc === undefined) return
       const { line, column } = node.loc.startToken
       // A document begins before its first token, at line 0.
-      locationsByNode.set(node, { line: line || 1, column: column || 1 })
-      Reflect.deleteProperty(node, "loc")
+      node[LOCATION] = { line: line || 1, column: column || 1 }
+      // Deleting the property would double the node's size.
+      Reflect.set(node, "loc", undefined)
     },
   })
 
 /** Gives an error the locations of its nodes, on its way to the client. */
 export const withLocations = (error: GraphQLError): GraphQLError => {
-  const locations = (error.nodes ?? []).flatMap((node) => locationsByNode.get(node) ?? [])
+  const locations = (error.nodes ?? []).flatMap((node) => locationOf(node) ?? [])
   return locations.length === 0 ? error : Object.assign(error, { locations })
 }
 

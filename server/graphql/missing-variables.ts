@@ -37,7 +37,7 @@ export const notingMissingVariables = (schema: GraphQLSchema): GraphQLSchema => 
     const run = field[step]!
     field[step] = (source, args, context, info) => {
       for (const { name, value } of info.fieldNodes[0]!.arguments ?? [])
-        noteMissing(value, args[name.value], info.variableValues)
+        noteMissing(value, args[name.value], info.variableValues.coerced)
       return run(source, args, context, info)
     }
   }

@@ -10,8 +10,10 @@ import {
   isLeafType,
   isNonNullType,
   isObjectType,
+  type ValidatedExecutionArgs,
+  validateExecutionArgs,
 } from "graphql"
-import { buildExecutionContext, collectFields, collectSubfields, type ExecutionContext } from "./internals.ts"
+import { rootSelectionOf, type Selection, subselectionOf } from "./internals.ts"
 
 type Project = (value: unknown) => string
 
@@ -28,9 +30,10 @@ const unsupported = (): never => {
  * anything else.
  */
 export const projectionOf = (args: ExecutionArgs): Project => {
-  const { schema, fragments, variableValues, operation, contextValue } = buildExecutionContext(args) as ExecutionContext
+  const execution = validateExecutionArgs(args) as ValidatedExecutionArgs
+  const { schema, variableValues, contextValue } = execution
 
-  const ofFields = (parentType: GraphQLObjectType, selected: Map<string, ReadonlyArray<FieldNode>>): Project => {
+  const ofFields = (parentType: GraphQLObjectType, selected: Selection): Project => {
     const members = Array.from(selected, ([key, nodes], i): Project => {
       const prefix = `${i === 0 ? "" : ","}"${key}":`
       const fieldName = nodes[0]!.name.value
@@ -54,7 +57,7 @@ export const projectionOf = (args: ExecutionArgs): Project => {
 
   const ofPresent: typeof ofType = (type, nodes, info) => {
     if (isLeafType(type)) return (value) => JSON.stringify(type.serialize(value))
-    if (isObjectType(type)) return ofFields(type, collectSubfields(schema, fragments, variableValues, type, nodes))
+    if (isObjectType(type)) return ofFields(type, subselectionOf(execution, type, nodes))
     if (!isAbstractType(type)) return unsupported()
     const byName = new Map<unknown, Project>(
       schema.getPossibleTypes(type).map((one) => [one.name, ofPresent(one, nodes, info)]),
@@ -63,7 +66,7 @@ export const projectionOf = (args: ExecutionArgs): Project => {
   }
 
   const root = schema.getSubscriptionType()!
-  const data = ofFields(root, collectFields(schema, fragments, variableValues, root, operation.selectionSet))
+  const data = ofFields(root, rootSelectionOf(execution, root))
   // Unlike a concatenation, `join` gives a flat string, which is cheaper to keep and to copy for each subscriber.
   return (event) => ['{"data":', data(event), "}"].join("")
 }

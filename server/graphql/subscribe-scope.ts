@@ -14,13 +14,13 @@ import {
   Kind,
   separateOperations,
   TypeInfo,
+  type ValidatedExecutionArgs,
   visit,
   visitWithTypeInfo,
 } from "graphql"
 import { Feed } from "../../core/services/for-server.ts"
 import { type Caller, monitorsOf, type Scope } from "../access/caller.ts"
 import type { GraphqlContext } from "./builder.ts"
-import type { ExecutionContext } from "./internals.ts"
 import { run } from "./run.ts"
 import { forbidden } from "./scopes.ts"
 
@@ -77,11 +77,13 @@ const notItsOwn = ({ name }: Caller, kind: "monitor" | "network"): GraphQLError 
   )
 
 /** An operation with the fragments that it uses. */
-const documentOf = ({ operation, fragments }: ExecutionContext): DocumentNode =>
-  Object.values(separateOperations({ kind: Kind.DOCUMENT, definitions: [operation, ...Object.values(fragments)] }))[0]!
+const documentOf = ({ operation, fragmentDefinitions }: ValidatedExecutionArgs): DocumentNode =>
+  Object.values(
+    separateOperations({ kind: Kind.DOCUMENT, definitions: [operation, ...Object.values(fragmentDefinitions)] }),
+  )[0]!
 
 /** Throws FORBIDDEN if the caller has the scope `subscribe`, and the operation asks for more than that allows. */
-export const checkSubscribeScope = async (execution: ExecutionContext): Promise<void> => {
+export const checkSubscribeScope = async (execution: ValidatedExecutionArgs): Promise<void> => {
   const context = execution.contextValue as GraphqlContext
   const { caller } = context
   const monitors = monitorsOf(caller)

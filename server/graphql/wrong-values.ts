@@ -4,7 +4,6 @@
  */
 import {
   type ASTNode,
-  coerceInputValue,
   type DocumentNode,
   type ExecutionArgs,
   getNamedType,
@@ -21,6 +20,7 @@ import {
   OperationTypeNode,
   typeFromAST,
   TypeInfo,
+  validateInputValue,
   type VariableDefinitionNode,
   visit,
   visitWithTypeInfo,
@@ -28,6 +28,7 @@ import {
 import type { Plugin } from "graphql-yoga"
 import { isPlainObject, MAX_PROBLEMS } from "../../core/model/for-server.ts"
 import { withoutInput } from "./hide-input.ts"
+import { locationOf } from "./locations.ts"
 
 /** The code of every mistake that the schema reveals, whether it is in the operation or in a variable. */
 const VALIDATION_FAILED = "GRAPHQL_VALIDATION_FAILED"
@@ -86,7 +87,9 @@ const operationWith = (schema: GraphQLSchema, field: string): OperationTypeNode 
 
 /** Explains the errors of validation that are about a value in the operation's text, or about the kind of operation. */
 const explainLiterals = (schema: GraphQLSchema, document: DocumentNode, errors: ReadonlyArray<GraphQLError>) => {
-  const byNode = Map.groupBy(errors, ({ nodes }) => (nodes?.length === 1 ? nodes[0] : undefined))
+  // An error may have a copy of its node, which has the same location.
+  const byLocation = Map.groupBy(errors, ({ nodes }) => (nodes?.length === 1 ? locationOf(nodes[0]!) : null))
+  const errorsAt = (node: ASTNode) => byLocation.get(locationOf(node)) ?? []
   const messages = new Map<GraphQLError, string>()
   const types = new TypeInfo(schema)
   const path: Array<string | number> = []
@@ -97,13 +100,13 @@ const explainLiterals = (schema: GraphQLSchema, document: DocumentNode, errors: 
     if (node.kind === Kind.FIELD && types.getFieldDef() == null && isRoot(types.getParentType())) {
       const kind = operationWith(schema, node.name.value)
       const message = `"${node.name.value}" is a ${kind}. Begin the operation with the word "${kind}".`
-      if (kind !== undefined) for (const error of byNode.get(node) ?? []) messages.set(error, message)
+      if (kind !== undefined) for (const error of errorsAt(node)) messages.set(error, message)
     }
     const isKey = node.kind === Kind.OBJECT_FIELD
     if (!isKey && (!isValueNode(node) || node.kind === Kind.VARIABLE)) return
     // At a list, the input type is already that of its items.
     const type = isKey || node.kind === Kind.LIST ? types.getParentInputType() : types.getInputType()
-    for (const error of byNode.get(node) ?? []) {
+    for (const error of errorsAt(node)) {
       const message =
         type == null ? withoutInput(error).message : explained(error, type, isKey || node.kind === Kind.OBJECT)
       messages.set(error, `${pathText(path)}: ${message}`)
@@ -138,15 +141,19 @@ const typeAt = (type: GraphQLInputType, [step, ...rest]: Path): GraphQLInputType
   return isInputObjectType(inner) ? typeAt(inner.getFields()[step]!.type, rest) : type
 }
 
+/** The part of a variable's value at a path that graphql-js has reported. */
+const valueAt = (value: unknown, path: Path): unknown =>
+  path.reduce((parent, step) => (parent as Record<string | number, unknown>)[step], value)
+
 const errorsOfVariable = (schema: GraphQLSchema, definition: VariableDefinitionNode, given: unknown) => {
   const name = definition.variable.name.value
   const type = typeFromAST(schema, definition.type) as GraphQLInputType
   const errors: Array<GraphQLError> = []
   const enough = new Error("enough errors were found")
   try {
-    coerceInputValue(given, type, (path, value, error) => {
+    validateInputValue(given, type, (error, path) => {
       const place = path.length === 0 ? "" : ` at "${pathText([name, ...path])}"`
-      const problem = explained(error, typeAt(type, path), isPlainObject(value))
+      const problem = explained(error, typeAt(type, path), isPlainObject(valueAt(given, path)))
       const options = { nodes: definition, extensions: { code: VALIDATION_FAILED } }
       errors.push(new GraphQLError(`Variable "$${name}" got invalid value ***${place}; ${problem}`, options))
       if (errors.length === MAX_PROBLEMS) throw enough

@@ -9,8 +9,7 @@ export const OLDEST_EFFECT = manifest.peerDependencies.effect.replace("^", "")
 
 const OLDEST_VIEM = manifest.dependencies.viem.replace("^", "")
 
-/** Another version than ours. Beside 16.10, npm nests graphql-armor, whose optional peer Apollo Server needs 16.11. */
-const OTHER_GRAPHQL = "16.11.0"
+const OLDEST_GRAPHQL = manifest.dependencies.graphql.replace("^", "")
 
 const NPM_INSTALL = ["npm", "install", "--no-audit", "--no-fund", "--prefer-offline"] as const
 
@@ -45,7 +44,7 @@ export const pack = async (): Promise<string> => {
 
 /** The program has its own versions of graphql and of a broker's client. */
 export const installTarball = (project: Project, tarball: string) =>
-  project.run([...NPM_INSTALL, tarball, `effect@${OLDEST_EFFECT}`, `graphql@${OTHER_GRAPHQL}`, "amqplib@0.10"])
+  project.run([...NPM_INSTALL, tarball, `effect@${OLDEST_EFFECT}`, `graphql@${OLDEST_GRAPHQL}`, "amqplib@0.10"])
 
 export const installFromGit = async (project: Project, repository: Project) => {
   // Refreshes the cached lists of versions, so that the newest is found.

@@ -27,7 +27,7 @@ const TRANSPORTS: Record<string, (query: string) => Promise<ReadonlyArray<any>>>
   },
 }
 
-/** Counts how often graphql-js reads the text of an operation, which it does for each line that it searches. */
+/** Counts how often graphql-js reads the text of an operation. A search for each error would read it for each line. */
 const countReads = () => {
   const counter = { reads: 0 }
   Reflect.defineProperty(Source.prototype, "body", {

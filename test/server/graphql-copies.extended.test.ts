@@ -22,6 +22,6 @@ it.live("the server names the remedy if its libraries have another copy of graph
       await import(${JSON.stringify(pathToFileURL(join(root, "server/graphql/builder.ts")))})`
     const { status, stderr } = spawnSync(process.execPath, ["--input-type=module", "-e", program], { encoding: "utf8" })
     assert.strictEqual(status, 1)
-    assert.match(stderr, /two copies of the package graphql.*npm install graphql@16/)
+    assert.match(stderr, /two copies of the package graphql.*npm install graphql@17/)
   }),
 )

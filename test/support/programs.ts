@@ -193,8 +193,8 @@ export const PROGRAMS = {
   next: npmPackageWith("next", "16.5.3", ["react@19.3.1", "react-dom@19.3.1"]),
   "graphql-http": npmPackage("graphql-http", "1.23.1"),
   // The ends of the range in package.json.
-  "graphql-oldest": npmPackage("graphql", "16.10.0"),
-  "graphql-newest": npmPackage("graphql", "16.16.0"),
+  "graphql-oldest": npmPackage("graphql", "17.2.0"),
+  "graphql-newest": npmPackage("graphql", "17.2.0"),
   // The database clients in whose transactions actions run.
   "database-clients": npmPackageWith("drizzle-orm", "0.45.4", [
     "drizzle-kit@0.31.11",

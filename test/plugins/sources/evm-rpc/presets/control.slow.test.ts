@@ -142,7 +142,7 @@ it.live("the contracts of other makers are recognised and watched", () =>
     yield* alarms(`RoleGranted on ${access}: ${OTHER} got the role 0 (ADMIN_ROLE), ${BY_ACCOUNT}`)
 
     const simple = yield* deploy(
-      createRequire(import.meta.url)("@account-abstraction/contracts/artifacts/SimpleAccount.json"),
+      createRequire(import.meta.url)("account-abstraction-0.6.0/artifacts/SimpleAccount.json"),
       "address",
       OTHER,
     )

@@ -105,7 +105,7 @@ export const CASES: Readonly<Record<Kind, ReadonlyArray<Case>>> = {
   ],
   "smart-account": [
     async (contracts) => {
-      const artifact = createRequire(import.meta.url)("@account-abstraction/contracts/artifacts/SimpleAccount.json")
+      const artifact = createRequire(import.meta.url)("account-abstraction-0.6.0/artifacts/SimpleAccount.json")
       const deploy = () => contracts.deploy(artifact, "address", WALLET)
       const setUp = callData("initialize(address)", ACCOUNT)
       return {
