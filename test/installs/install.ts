@@ -3,7 +3,7 @@ import { pathToFileURL } from "node:url"
 import manifest from "../../package.json" with { type: "json" }
 import { Project, root } from "./project.ts"
 
-const PNPM = "pnpm@12.30.1"
+const PNPM = "pnpm@12.32.0"
 
 export const OLDEST_EFFECT = manifest.peerDependencies.effect.replace("^", "")
 

@@ -133,7 +133,7 @@ export const PROGRAMS = {
   actionlint: { commands: ["actionlint"], conda: "actionlint" },
   ntfy: { commands: ["ntfy"], conda: "ntfy" },
   "nats-server": { commands: ["nats-server"], apt: "nats-server", conda: "nats-server" },
-  "graphql-codegen": npmPackage("@graphql-codegen/typescript", "7.0.1"),
+  "graphql-codegen": npmPackage("@graphql-codegen/typescript", "7.0.3"),
   hardhat: npmPackage("hardhat", "3.18.0"),
   // Only the compiled contracts of these three are used. They have no dependencies.
   "aave-v3": npmPackage("@aave/core-v3", "1.19.3"),
@@ -150,9 +150,9 @@ export const PROGRAMS = {
   hyperlane: bareNpmPackage("@hyperlane-xyz/core", "3.1.10"),
   pendle: bareNpmPackage("@pendle/core-v2", "6.11.0"),
   balancer: bareNpmPackage("@balancer-labs/v2-deployments", "3.2.0"),
-  nestjs: npmPackageWith("@nestjs/core", "12.6.3", [
-    "@nestjs/common@12.6.3",
-    "@nestjs/platform-express@12.6.3",
+  nestjs: npmPackageWith("@nestjs/core", "12.9.0", [
+    "@nestjs/common@12.9.0",
+    "@nestjs/platform-express@12.9.0",
     "@mikro-orm/nestjs@7.1.0",
     "reflect-metadata@0.2.2",
     "rxjs@7.8.2",
@@ -189,17 +189,18 @@ export const PROGRAMS = {
   ]),
   jest: npmPackage("jest", "30.5.2"),
   express: npmPackage("express", "5.3.0"),
-  fastify: npmPackageWith("fastify", "5.12.10", ["@fastify/middie@9.3.9", "@fastify/websocket@11.3.8"]),
+  // Version 10 of middie needs Fastify 6.
+  fastify: npmPackageWith("fastify", "5.12.13", ["@fastify/middie@9.4.1", "@fastify/websocket@11.3.8"]),
   next: npmPackageWith("next", "16.5.3", ["react@19.3.1", "react-dom@19.3.1"]),
-  "graphql-http": npmPackage("graphql-http", "1.23.1"),
+  "graphql-http": npmPackage("graphql-http", "1.23.3"),
   // The ends of the range in package.json.
   "graphql-oldest": npmPackage("graphql", "17.2.0"),
   "graphql-newest": npmPackage("graphql", "17.2.0"),
-  // The database clients in whose transactions actions run.
+  // The database clients in whose transactions actions run. Prisma's three packages need one version.
   "database-clients": npmPackageWith("drizzle-orm", "0.45.4", [
     "drizzle-kit@0.31.11",
     "kysely@0.29.10",
-    "pg@8.23.0",
+    "pg@8.23.1",
     "@types/pg@8.23.1",
     "postgres@4.4.0",
     "prisma@7.10.1",
@@ -210,13 +211,13 @@ export const PROGRAMS = {
   ]),
   // Other major versions of those, and libraries that find their transaction in the async context.
   "other-database-clients": npmPackageWith("drizzle-orm", "1.0.0-rc.6", [
-    "pg@8.23.0",
+    "pg@8.23.1",
     "postgres@3.4.12",
     "kysely@0.29.6",
     "sequelize@6.37.8",
     "cls-hooked@4.2.2",
     "typeorm@1.1.4",
-    "typeorm-transactional@0.5.0",
+    "typeorm-transactional@0.6.1",
   ]),
   kcat: { commands: ["kcat"], apt: "kcat" },
   litecoind: { commands: ["litecoind"], apt: "litecoind" },
