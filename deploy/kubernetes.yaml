@@ -49,7 +49,7 @@ spec:
         seccompProfile: { type: RuntimeDefault }
       containers:
         - name: blockwatcher
-          image: registry.example.com/blockwatcher:0.13.0
+          image: registry.example.com/blockwatcher:0.14.0
           # The seeds and their ABIs are one archive, so that they change in one step. A ConfigMap cannot hold folders.
           command:
             - sh
