@@ -17,7 +17,7 @@ const toBigInt = (value: unknown, node?: ValueNode): bigint => {
   if (typeof value === "string" && value.length <= MAX_DIGITS && INTEGER.test(value)) return BigInt(value)
   throw new GraphQLError(
     typeof value === "number" && Number.isInteger(value)
-      ? `BigInt: ${value} lost digits as a JSON number; send integers above 2^53 as a string`
+      ? "BigInt: this number has lost digits as JSON; send integers above 2^53 as a string"
       : `BigInt: expected a decimal integer, as a string or a number, and got ${shown(value)}`,
     node === undefined ? {} : { nodes: node },
   )
@@ -41,7 +41,7 @@ const literal = (node: ValueNode, variables: Readonly<Record<string, unknown>> |
       return node.value
     case Kind.INT:
       if (!Number.isSafeInteger(Number(node.value))) {
-        throw new GraphQLError(`JSON: ${node.value} would lose digits as a JSON number; write it as a string`, {
+        throw new GraphQLError("JSON: this number would lose digits; write it as a string", {
           nodes: node,
         })
       }

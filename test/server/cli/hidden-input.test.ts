@@ -52,6 +52,12 @@ const CASES: ReadonlyArray<readonly [query: string, input: unknown, says: string
   [put(`config: { key """\n${KEY}\n""" }`), null, "BlockString ***"],
   [put(`config: { key ${KEY} }`), null, "found Name ***"],
   [`mutation { recheckNetwork(id: "n", from: "${KEY}") { found } }`, null, "BigInt"],
+  [put(`config: { password: 12345678901234567890 }`), null, "JSON: this number would lose digits"],
+  [
+    `mutation ($input: BigInt!) { recheckNetwork(id: "n", from: $input) { found } }`,
+    2 ** 60,
+    "BigInt: this number has",
+  ],
 ]
 
 layer(server, { excludeTestServices: true })("an error does not repeat the input", (it) => {
