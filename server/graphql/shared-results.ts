@@ -71,9 +71,8 @@ export class SharedResults {
       this.#size = 0
     }
     this.#size += ENTRY_SIZE + position.length + json.length
-    const byPosition = this.#results.get(subject) ?? new Map<string, Map<string, string>>()
+    const byPosition = this.#results.getOrInsertComputed(subject, () => new Map())
     byPosition.getOrInsertComputed(position, () => new Map()).set(fingerprint, json)
-    this.#results.set(subject, byPosition)
     return json
   }
 }

@@ -5,7 +5,7 @@
  * ends. No queue records that, so that a crash or another server cannot lose it. Instead, each address is asked every
  * second whether its stored derivation still fits:
  *
- * 1. Does it owe monitors, or has its watch got other choices or names?
+ * 1. Were monitors held back, or has its watch got other choices or names?
  * 2. Has a watch begun or ceased to decide on the monitor of one of its controllers?
  * 3. Can it now have a monitor that belonged to a seed file or to the API?
  * 4. Is one of its monitors missing, or is a replacement that had to wait possible now?

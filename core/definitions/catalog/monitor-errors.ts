@@ -141,9 +141,8 @@ export const errorsByNetwork = (monitors: Iterable<MonitorEntry>): ReadonlyMap<s
     const { id: monitor, network, enabled } = entry.stored.definition
     const error = enabled ? joined(errorsWithoutWaits(entry)) : null
     if (error === null) continue
-    if (!byNetwork.has(network)) byNetwork.set(network, [])
     const isPast = problemsOf(entry).every(({ code }) => CAUSES[code].severity === "warning")
-    byNetwork.get(network)!.push({ monitor, error, ...(isPast && { isPast }) })
+    byNetwork.getOrInsert(network, []).push({ monitor, error, ...(isPast && { isPast }) })
   }
   return byNetwork
 }

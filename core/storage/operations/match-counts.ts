@@ -231,10 +231,10 @@ function* readCounts(
   const counts = new Map<string, Array<number>>()
   const found = yield* all<CountTuple>(statement, period.ms, start, start + count * ms + AHEAD_MS, ms, ...subjects)
   for (const [monitor, step, matches] of found) {
-    if (!counts.has(monitor)) counts.set(monitor, Array<number>(count).fill(0))
+    const steps = counts.getOrInsertComputed(monitor, () => Array<number>(count).fill(0))
     // A sum is negative if retracted matches were counted elsewhere: they have no time, or their monitor was replaced.
     const sum = isCorrection(monitor) ? matches! : Math.max(0, matches!)
-    if (step !== null && count > 0) counts.get(monitor)![Math.min(step, count - 1)]! += sum
+    if (step !== null && count > 0) steps[Math.min(step, count - 1)]! += sum
   }
   return counts
 }

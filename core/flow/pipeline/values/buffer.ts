@@ -66,9 +66,9 @@ export class ValueBuffer {
 
   #add({ monitor, sample, cursor: { primary }, isHit, ...sighting }: Sighting, now: number): void {
     const { paths } = monitor.plotted!
-    if (!this.#followed.has(monitor)) this.#followed.set(monitor, new FollowedMembers(memberLimit(paths.length)))
+    const followed = this.#followed.getOrInsertComputed(monitor, () => new FollowedMembers(memberLimit(paths.length)))
     const key = memberKeyOf(sample!)
-    const step = this.#followed.get(monitor)!.see(key, primary, isHit)
+    const step = followed.see(key, primary, isHit)
     if (step === "ignored") return
     const time = timeOr(sighting.time, now)
     const member = memberIn(this.#historyOf(monitor, paths.length), key, paths.length)

@@ -267,5 +267,5 @@ export const testOn =
   (title: string, body: (exchange: Exchange) => Effect.fn.Return<void, unknown, Scope.Scope>, hasPayments = true) =>
     it.live(title, () => Effect.flatMap(makeExchange(name, { hasPayments }), Effect.fnUntraced(body)))
 
-export const emitBacklog: Then = (emit, event) => emit(Owed, amountOf(event))
+export const emitOwed: Then = (emit, event) => emit(Owed, amountOf(event))
 export const emitReserved: Then = (emit, event) => emit(Reserved, amountOf(event))

@@ -4,14 +4,14 @@ import { Effect } from "effect"
 import { Action } from "../../../../core/index.ts"
 import { transfer } from "../../../support/scripted-network.ts"
 import { describeEachDatabase } from "../../../support/suites/databases.ts"
-import { amountOf, Deposit, emitBacklog, emitReserved, Owed, Reserved, testOn } from "./exchange.ts"
+import { amountOf, Deposit, emitOwed, emitReserved, Owed, Reserved, testOn } from "./exchange.ts"
 
 describeEachDatabase("a payment that returns, on %s,", (database) => {
   const test = testOn(database)
 
   test("parks its payout after a reorg, with the key that the bank saw", function* (exchange) {
     const { feed, start, credit, pay, payments } = exchange
-    const { settled, parked, cancel } = yield* start([credit(emitBacklog), pay(Owed)])
+    const { settled, parked, cancel } = yield* start([credit(emitOwed), pay(Owed)])
     feed.append([transfer(100)])
     yield* settled(2)
     feed.fork(1, "dropped", [], [])
@@ -27,7 +27,7 @@ describeEachDatabase("a payment that returns, on %s,", (database) => {
   test(
     "parks its payout after a rewind, also if its monitor reports no payments",
     function* ({ feed, start, credit, pay }) {
-      const { settled, rewind } = yield* start([credit(emitBacklog), pay(Owed)])
+      const { settled, rewind } = yield* start([credit(emitOwed), pay(Owed)])
       feed.append([transfer(100)])
       yield* Effect.andThen(settled(2), rewind(3))
       assert.deepEqual(yield* settled(5), { balance: 100, paid: [100], parked: ["pay returned"] })
@@ -36,7 +36,7 @@ describeEachDatabase("a payment that returns, on %s,", (database) => {
   )
 
   test("debits once in a chain of apply, reserve and pay", function* ({ feed, start, credit, book, pay }) {
-    const lineup = [credit(emitBacklog), book("reserve", Owed, -1, emitReserved), pay(Reserved)]
+    const lineup = [credit(emitOwed), book("reserve", Owed, -1, emitReserved), pay(Reserved)]
     const { settled, rewind, cancel } = yield* start(lineup)
     feed.append([transfer(100)])
     yield* Effect.andThen(settled(3), rewind(4))
@@ -48,8 +48,8 @@ describeEachDatabase("a payment that returns, on %s,", (database) => {
     const down = () =>
       Action.async({ name: "pay", on: Owed, retry: { maxAttempts: 1 }, run: () => Promise.reject(new Error("down")) })
     feed.append([transfer(100)])
-    yield* runUntil(2, [credit(emitBacklog), down])
-    const { actions, settled, rewind, retry } = yield* start([credit(emitBacklog), pay(Owed)])
+    yield* runUntil(2, [credit(emitOwed), down])
+    const { actions, settled, rewind, retry } = yield* start([credit(emitOwed), pay(Owed)])
     yield* Effect.andThen(actions.cancelAll({ states: ["failed"] }), rewind(3))
     assert.deepEqual(yield* settled(5), { balance: 100, paid: [], parked: ["pay returned"] })
     assert.deepEqual(yield* retry, { balance: 100, paid: [100], parked: [] })
@@ -64,7 +64,7 @@ describeEachDatabase("a payment that returns, on %s,", (database) => {
         Action.async({
           name: "relay",
           on: Deposit,
-          run: async ({ emit, event }) => void (event.type === "match" && (await emitBacklog(emit as never, event))),
+          run: async ({ emit, event }) => void (event.type === "match" && (await emitOwed(emit as never, event))),
         })
       const { settled, parked, retry } = yield* start(isDirect ? [pay(Deposit)] : [relay, pay(Owed)])
       feed.append([transfer(100)])
@@ -79,7 +79,7 @@ describeEachDatabase("a payment that returns, on %s,", (database) => {
   for (const when of ["applied", "applied and reverted"]) {
     test(`parks its payout if 0.12.0 has ${when} it`, function* (exchange) {
       const { feed, start, credit, pay, runUntil, database } = exchange
-      const lineup = [credit(emitBacklog), pay(Owed)]
+      const lineup = [credit(emitOwed), pay(Owed)]
       feed.append([transfer(100)])
       yield* runUntil(2, lineup)
       feed.fork(1, "dropped", [], [])
@@ -138,10 +138,7 @@ describeEachDatabase("a payment that returns, on %s,", (database) => {
 
   test("takes one command for the paid and one for the unpaid payouts of 1,000 deposits", function* (exchange) {
     const { feed, start, credit, pay, payments } = exchange
-    const { actions, settled, rewind, parked } = yield* start([
-      credit(emitBacklog, undefined, { batch: 500 }),
-      pay(Owed),
-    ])
+    const { actions, settled, rewind, parked } = yield* start([credit(emitOwed, undefined, { batch: 500 }), pay(Owed)])
     const amounts = Array.from({ length: 1_000 }, (_, i) => i + 1)
     feed.append(amounts.map(transfer))
     assert.deepEqual(yield* settled(2_000), { balance: 500_500, paid: amounts, parked: [] })

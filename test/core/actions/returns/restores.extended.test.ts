@@ -8,7 +8,7 @@ import { backUp } from "../../storage/backup/databases.ts"
 import {
   amountOf,
   Deposit,
-  emitBacklog,
+  emitOwed,
   emitReserved,
   type Exchange,
   makeExchange,
@@ -49,12 +49,12 @@ describeEachDatabase("a restore on %s", (name) => {
   test("keeps a payout's key if its ledger has been renamed", function* (exchange) {
     const { feed, startRestored, credit, pay, runUntil, backUpAll } = exchange
     feed.append([transfer(1)])
-    yield* runUntil(2, [credit(emitBacklog), pay(Owed)])
+    yield* runUntil(2, [credit(emitOwed), pay(Owed)])
     const restoreAll = yield* backUpAll
     feed.append([transfer(100)])
-    yield* Effect.andThen(runUntil(4, [credit(emitBacklog), pay(Owed)]), restoreAll)
+    yield* Effect.andThen(runUntil(4, [credit(emitOwed), pay(Owed)]), restoreAll)
     const { settled, retry, release } = yield* startRestored([
-      credit(emitBacklog, undefined, { name: "ledger", formerly: ["credit"] }),
+      credit(emitOwed, undefined, { name: "ledger", formerly: ["credit"] }),
       pay(Owed),
     ])
     yield* settled(4)
@@ -147,7 +147,7 @@ describeEachDatabase("a restore on %s", (name) => {
 
   test("without the records parks earlier deposits, also after a second restore", function* (exchange) {
     const { feed, start, startRestored, credit, pay, runUntil, database, loseRecords } = exchange
-    const lineup = [credit(emitBacklog), pay(Owed)]
+    const lineup = [credit(emitOwed), pay(Owed)]
     feed.append([transfer(1)])
     yield* runUntil(2, lineup)
     const file = yield* backUp(database())
@@ -213,7 +213,7 @@ describeEachDatabase("a restore on %s", (name) => {
 
   test("without the records parks what a retried credit emits, which may be debited already", function* (exchange) {
     const { feed, startRestored, credit, book, pay, runUntil, database, loseRecords } = exchange
-    const lineup = [credit(emitBacklog), book("reserve", Owed, -1, emitReserved), pay(Reserved)]
+    const lineup = [credit(emitOwed), book("reserve", Owed, -1, emitReserved), pay(Reserved)]
     feed.append([transfer(1)])
     yield* runUntil(3, lineup)
     const file = yield* backUp(database())

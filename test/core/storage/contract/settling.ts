@@ -109,7 +109,7 @@ export const settling = (test: Test): void => {
       ])
     }))
 
-  test("countBacklog count undelivered and dead rows of a network, a monitor or a sink", () =>
+  test("countBacklog counts the undelivered and dead rows of a network, a monitor or a sink", () =>
     Effect.gen(function* () {
       const { storage, owner } = yield* started()
       const other = yield* started("other")
