@@ -1,6 +1,13 @@
 import { Effect } from "effect"
 import { logPaymentRisks, type PaymentRisk, storedPaymentRisks } from "../../definitions/warnings/payment-risks.ts"
+import { storedLedgerFlaws } from "../../definitions/warnings/unsafe-ledgers.ts"
 import type { Surroundings } from "../../definitions/warnings/warnings.ts"
+
+/** These are faults too, but an embedding program may have no server that would show them. */
+const unsafeLedgers = (around: Surroundings): ReadonlyArray<PaymentRisk> =>
+  [...around.catalog.monitors.values()]
+    .flatMap((entry) => storedLedgerFlaws(around, entry))
+    .map(({ text }) => ({ level: "Warn", text }))
 
 /**
  * Logs what puts payments at risk. The stored definitions are judged only when the networks start, because the program's
@@ -21,7 +28,8 @@ export class PaymentRiskLog {
     return Effect.suspend(() => {
       const logged = this.#beforeStart
       this.#beforeStart = null
-      return logPaymentRisks(storedPaymentRisks(around).filter(({ text }) => !logged?.has(text)))
+      const risks = [...unsafeLedgers(around), ...storedPaymentRisks(around)]
+      return logPaymentRisks(risks.filter(({ text }) => !logged?.has(text)))
     })
   }
 }

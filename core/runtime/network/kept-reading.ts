@@ -5,6 +5,7 @@
 import { Effect } from "effect"
 import { hasLedger } from "../../definitions/warnings/ledgers.ts"
 import { OwnedNetwork } from "../../flow/ownership/owned-network.ts"
+import { CAUSES } from "../../model/causes.ts"
 import { Plugins } from "../../plugin/registry.ts"
 import { makeTrouble } from "../../plugin/trouble.ts"
 import { SupervisedNetwork } from "./supervised-network.ts"
@@ -15,6 +16,7 @@ const untilDecided = Effect.gen(function* () {
   const { network, catalog, condition } = supervised
   const plugins = yield* Plugins
   const setTrouble = yield* makeTrouble({ network })
+  let hasWarned = false
   while (true) {
     const refreshed = condition.refreshed.next
     const definition = catalog.networks.get(network)?.definition
@@ -25,7 +27,13 @@ const untilDecided = Effect.gen(function* () {
     // The migration has marked every network with a payment monitor, even if that only has a gate and chats.
     if (!hasOne && catalog.totals.get(network)?.payments.size) return
     if (setting === undefined || !hasOne) setTrouble(null)
-    else setTrouble("reading_undecided", `set ${setting.key}: ${setting.value}, or ${setting.key}: false`)
+    else {
+      const advice = `set ${setting.key}: ${setting.value}, or ${setting.key}: false`
+      setTrouble("reading_undecided", advice)
+      // An embedding program may have no server that would show the fault.
+      if (!hasWarned) yield* Effect.logWarning(`network "${network}": ${CAUSES.reading_undecided.text}: ${advice}`)
+      hasWarned = true
+    }
     // A paused network sends no signal.
     yield* Effect.timeoutOption(refreshed, "5 seconds")
   }

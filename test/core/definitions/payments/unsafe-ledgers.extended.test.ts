@@ -135,7 +135,7 @@ describe("a ledger without confirmations of its own", () => {
 
   it.live(
     "that is stored can be declared again and edited, under a fault that ends with the fix",
-    scenario(function* ({ start, sound, eth, ledger }) {
+    scenario(function* ({ start, sound, eth, ledger, logged }) {
       const path = yield* databaseFile
       const actions = [credit("credit")]
       yield* Effect.scoped(
@@ -143,7 +143,11 @@ describe("a ledger without confirmations of its own", () => {
       )
       assert.lengthOf(moveToBase(path), 1)
 
-      const { runtime, resources } = yield* start({ path, resources: { ...sound, networks: [eth(BASE)] }, actions })
+      const program = { path, resources: { ...sound, networks: [eth(BASE)] }, actions }
+      yield* Effect.scoped(start(program, { reads: true }))
+      assert.lengthOf(logged(TOO_EARLY), 2, "a program without a server learns of it from its log")
+
+      const { runtime, resources } = yield* start(program)
       const flaws = Effect.map(Effect.provideContext(faults, runtime), (all) =>
         all.filter(({ cause }) => cause === "ledger_unsafe").map(({ text }) => text),
       )

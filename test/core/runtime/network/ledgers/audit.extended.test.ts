@@ -3,6 +3,7 @@ import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { onLogs } from "../../../../../server/devnet/simulated/faults/answers.ts"
 import { transfer } from "../../../../../server/devnet/simulated/transfer.ts"
+import { makeLog } from "../../../../support/payment-risks.ts"
 import { tickUntil } from "../../../../support/test-clock.ts"
 import { onEvm, ownMetrics } from "./service.ts"
 
@@ -91,6 +92,16 @@ it.effect("a ledger of 0.13.0 is not audited, under a fault, until its network h
     assert.notInclude(yield* service.faultText, "reading_undecided")
   }).pipe(ownMetrics),
 )
+
+it.effect("the log tells a program without a server that its ledger of 0.13.0 is not audited", () => {
+  const log = makeLog()
+  return Effect.gen(function* () {
+    const { addLedger, deposit, untilGot, upgrade, untilFault } = yield* withOmissions()
+    yield* Effect.all([addLedger("ledger"), deposit, untilGot("ledger", 2), upgrade])
+    yield* untilFault(/reading_undecided/)
+    assert.lengthOf(log.take(/^Warn .*set audit: receipts, or audit: false/), 1)
+  }).pipe(ownMetrics, log.recorded)
+})
 
 it.effect("a ledger that is added after the upgrade is audited", () =>
   Effect.gen(function* () {
