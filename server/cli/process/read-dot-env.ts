@@ -1,7 +1,7 @@
 /* Reads a `.env` file. It imports no package, because the demo's first line waits for it. */
 import { lstatSync, readFileSync } from "node:fs"
 import { join } from "node:path"
-import { decodeText, notUtf8 } from "../../../core/base/for-server.ts"
+import { decodeText, notUtf8 } from "../../../core/base/decode-text.ts"
 
 /** One assignment, which can span lines if it is quoted, or else any one line. */
 const ENTRY =
