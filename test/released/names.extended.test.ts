@@ -10,7 +10,13 @@ const root = join(import.meta.dirname, "../..")
 
 /** The names that are gone, by kind. Add one only together with its gain and its upgrade step in CHANGELOG.md. */
 const REMOVED: Readonly<Record<string, ReadonlyArray<string>>> = {
-  exports: ["blockwatcher: EventStore.joinRuns", "blockwatcher: EventStoreOptions.joinRuns"],
+  exports: [
+    "blockwatcher: EventStore.joinRuns",
+    "blockwatcher: EventStoreOptions.joinRuns",
+    // The members of `Storage` are internal. These two were recorded because the manual has the same words elsewhere.
+    "blockwatcher: Storage.debts",
+    "blockwatcher: Storage.mint",
+  ],
 }
 
 it.live.each(Object.entries(NAMES))("the names that the manual of 0.13.0 shows still exist: %s", ([kind, namesOf]) =>
