@@ -86,12 +86,11 @@ export class SilencedKeys {
 
   /** Whether a key, as the gate stores it, is among the silenced ones. */
   has(gate: GateExpressions, key: string): boolean {
-    return this.#parsed
-      .getOrInsertComputed(
-        gate,
-        () => new Set(this.written.flatMap((text) => gate.parseKey(text) ?? []).map(normalValue)),
-      )
-      .has(normalValue(key))
+    const silencedKeys = this.#parsed.getOrInsertComputed(gate, () => {
+      const parsed = this.written.flatMap((text) => gate.parseKey(text) ?? [])
+      return new Set(parsed.map(normalValue))
+    })
+    return silencedKeys.has(normalValue(key))
   }
 }
 
