@@ -34,7 +34,8 @@ export { readsChain } from "./warnings/named-chain.ts"
 export { consentProblem, missingConsentOf } from "./watches/consent.ts"
 export type { WatchEdit } from "./watches/edit.ts"
 
-// These load a parser's package, which most commands and many servers never need.
+// These load a parser's package, which most commands and many servers never need. A file that always needs one
+// awaits its loader at the top level.
 export const loadJsonReader = () => import("./seeds/json.ts")
 export const loadYamlReader = () => import("./seeds/yaml.ts")
 export const loadYamlWriter = () => import("./seeds/write.ts")

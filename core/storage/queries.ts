@@ -59,7 +59,12 @@ export interface BulkCall {
  */
 export const ONCE = { repeatable: false }
 
-/** Runs shared logic. The logic may be started again, so it must only change rows. `operation` names it in errors. */
+/**
+ * Runs shared logic. The logic may be started again, so it must only change rows.
+ *
+ * `operation` names it in errors and metrics. Dashboards depend on those labels, so some differ from the name of their
+ * method, such as `mint` for `commitBatch`.
+ */
 export interface Database {
   readonly generation: () => number
   readonly read: <A>(operation: string, queries: () => Queries<A>) => Read<A>

@@ -28,7 +28,7 @@ export const headAtTime = Effect.fnUntraced(function* ({ head, blockAt }: Source
 })
 
 /**
- * The primary after which the new monitors of a preset are owed to the user. For example, an address is added at block 100
+ * The primary after which the new monitors of a preset must judge. For example, an address is added at block 100
  * and inspected at 130, and an edit switches `failed-calls` on at 120. That preset begins after 120, and the others after
  * 100. Undefined if the user did not ask for anything new.
  *

@@ -106,7 +106,7 @@ const nextState = Effect.fnUntraced(function* (
 
 /**
  * The newest primary when the address was added. If that is unknown, the earliest primary at which it got a monitor, or
- * was owed one, takes its place. Null if there is none.
+ * should have got one, takes its place. Null if there is none.
  */
 const headWhenAddedOf = ({ before, headWhenAdded, decided }: DerivationContext): number | null => {
   const head = before.headWhenAdded ?? headWhenAdded
